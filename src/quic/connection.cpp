@@ -270,7 +270,7 @@ void Connection::on_peer_closed() {
         CloseCause cause = alert ? CloseCause::tls : CloseCause::transport_remote;
         cause = application ? CloseCause::application_remote : cause;
         const auto text = base::as_text({error->reason, std::min(error->reasonlen, kReasonBytesMax)});
-        end({cause, error->error_code, std::string(text)});
+        end({cause, error->error_code, std::string(text), last_received_ - acknowledged_at_ >= kDeafAtClose});
         blame_candidate();
     }
     ending_->linger = linger_time();

@@ -49,7 +49,8 @@ inline constexpr std::size_t kDatagramOverhead = 1 + 20 + 4 + 3 + 16;
 inline constexpr std::size_t kReasonBytesMax = 256;
 // Of acknowledgements, while packets come: more than most full queues of slow links hold back.
 inline constexpr base::Duration kDeafAfter = base::Duration(std::chrono::seconds(3));
-inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));  // Some five probe timeouts.
+inline constexpr base::Duration kDeafAtClose = base::Duration(std::chrono::seconds(1));  // CloseReason::was_deaf.
+inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));     // Some five probe timeouts.
 // A datagram with an Initial packet is at least this long (RFC 9000 section 14.1).
 inline constexpr std::size_t kInitialBytesMin = 1200;
 // A client that hears from the server this long after the handshake without having got a ticket expects none.
@@ -213,7 +214,7 @@ private:
     void knock_at_relays(PacketBatch& batch, ngtcp2_tstamp ts);
     enum class Written : std::uint8_t { yes, not_now, never };
     Written write_frames(PacketBatch& batch, base::ByteView frames, std::span<const base::SocketAddr> to,
-                      ngtcp2_tstamp ts);
+                         ngtcp2_tstamp ts);
 
     // Ending.
     void fail(int rv, base::TimePoint now);
@@ -281,7 +282,7 @@ private:
     base::TimePoint created_;
     base::TimePoint last_received_;
     base::TimePoint last_answered_;
-    base::TimePoint acknowledged_at_;  // Or nothing waited for that.
+    base::TimePoint acknowledged_at_;          // Or nothing waited for that.
     std::optional<base::TimePoint> quiet_at_;  // When the peer was first said to be so.
     std::optional<base::TimePoint> stuck_since_;
     std::optional<base::TimePoint> waiting_since_;  // For an acknowledgement.

@@ -117,6 +117,7 @@ void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
 }
 
 void Connection::note_in_flight(base::TimePoint now) {
+    if (!waiting_since_) acknowledged_at_ = now;  // Until now, there was nothing to acknowledge.
     if (bytes_in_flight() == 0)
         waiting_since_.reset();
     else if (!waiting_since_ || last_received_ > *waiting_since_)

@@ -79,7 +79,8 @@ std::string_view name(CloseCause cause);
 struct CloseReason {
     CloseCause cause = CloseCause::application_local;
     std::uint64_t code = 0;
-    std::string text;  // The peer's words: untrusted, at most 256 bytes are kept.
+    std::string text;       // The peer's words: untrusted, at most 256 bytes are kept.
+    bool was_deaf = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
 };
 
 // What became of early data (0-RTT) on a connection.

@@ -21,6 +21,8 @@ quic::Config with_own_alpns(const Config& config) {
 }
 
 node::LinkEnd link_end(const quic::CloseReason& reason) {
+    // A node that hears nothing gives up all its links. If that counted as a goodbye, nobody would miss it.
+    if (reason.was_deaf) return node::LinkEnd::lost;
     switch (reason.cause) {
         case quic::CloseCause::application_local:
         case quic::CloseCause::application_remote:

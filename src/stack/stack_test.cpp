@@ -110,6 +110,17 @@ TEST(Stack, ANodeThatHearsNothingIsBuriedByAllOthers) {
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 9)); }, 35s));
 }
 
+// It may give up its links before its neighbours have found it deaf. That depends on when it stops hearing.
+TEST(Stack, ADeafNodeIsBuriedWhoeverGivesUpFirst) {
+    for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+        TestCluster cluster(seed);
+        add_mesh(cluster, "mesh1", 4);
+        (void)cluster.run_until([] { return false; }, 5s + static_cast<int>(seed) * 370ms);
+        cluster.deaf.insert(3);
+        EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 3)); }, 15s)) << "seed " << seed;
+    }
+}
+
 TEST(Stack, ARestartWithTheSameKeyIsBackWithinTwoSeconds) {
     TestCluster cluster(6);
     add_mesh(cluster, "mesh1", 9);
