@@ -69,6 +69,9 @@ void Feed::scan() {
     std::map<Id, io::NodeRecord> present;
     for (io::NodeRecord& record : io::NodeRegistry(registry_).list())
         if (const auto id = Id::parse(record.id)) present.emplace(*id, std::move(record));
+    // A node that answers runs, even if a cleaner or a full disk has taken its entry.
+    for (const auto& [id, node] : nodes_)
+        if (node.follower->is_open()) present.emplace(id, node.record);
     std::set<std::string> meshes;
     for (auto it = nodes_.begin(); it != nodes_.end();) {
         const auto still = present.find(it->first);

@@ -192,19 +192,20 @@ bool World::mesh_known(const std::string& mesh) const {
 
 NodeState World::state_of(const Id& id, const std::string& mesh, const Info& info, std::vector<Id>& accusers) const {
     bool held = false;
-    bool alone = true;  // Only its own directory has it.
+    std::size_t others = 0, others_hold = 0;  // Directories besides its own.
     for (const auto& [viewer, view] : views_) {
         if (!view.known || view.mesh != mesh) continue;
+        others += viewer != id ? 1U : 0U;
         if (const auto it = view.members.find(id); it != view.members.end()) {
             held = true;
-            alone = alone && viewer == id;
+            others_hold += viewer != id ? 1U : 0U;
             accusers.insert(accusers.end(), it->second.begin(), it->second.end());
         }
     }
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
-    if (held && alone && info.word == Word::died) {
-        accusers = info.buried_by;  // It may hang: rule 1.
+    if (held && (others_hold == 0 || others_hold * 2 < others) && info.word == Word::died) {
+        accusers = info.buried_by;  // It may hang, or be cut off: rule 1.
         return NodeState::suspected;
     }
     if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;

@@ -5,8 +5,8 @@
 // Rules
 //  1. What a node says of itself (its newest digest, the larger sequence) makes its row; whether it is a member is what
 //     directories say: it is one as long as one of its mesh that is known here holds it; suspected if one of them has
-//     accusers of it, or if all others say that it died and it alone has itself; dead, left or unknown by the last word
-//     of those that dropped it.
+//     accusers of it, or if most of the others say that it died; dead, left or unknown by the last word of those that
+//     dropped it.
 //  2. A mesh of which no directory is known is unknown, and so is every node of it that was not dead or gone before.
 //  3. A link is what its ends say: a node that can be asked by its own table of neighbours, any other by its digest,
 //     one whose process ended nothing. It is drawn while both ends are drawn, and said_by tells who says it. Eagerness
