@@ -57,6 +57,18 @@ bool has_address(const View& view, std::string_view node, std::string_view addre
 
 }  // namespace
 
+// A URL names the node that serves the relay by one of its own addresses.
+std::string served_relay(const Member& member) {
+    for (const std::string& url : member.addresses) {
+        const std::size_t scheme = url.find("://");
+        if (scheme == std::string::npos) continue;
+        std::string place = url.substr(scheme + 3);
+        if (place.ends_with('/')) place.pop_back();
+        if (contains(member.addresses, place)) return url;
+    }
+    return {};
+}
+
 std::vector<Question> questions(const Fault& fault, const std::vector<Node>& nodes,
                                 const std::vector<std::pair<std::string, View>>& views) {
     const PrimitiveSpec& rules = spec(fault.primitive);
@@ -67,7 +79,7 @@ std::vector<Question> questions(const Fault& fault, const std::vector<Node>& nod
     if (rules.observers == Observers::clients) {
         for (const auto& [name, view] : views)
             for (const std::string& relay : fault.targets)
-                if (has_address(view, name, relay)) add(name, relay);
+                if (has_address(view, name, relay) && served_relay(*find(view, name)) != relay) add(name, relay);
         return out;
     }
     if (rules.observers == Observers::neighbors) {
@@ -117,6 +129,11 @@ bool Detector::look(const View& view, const Contact* contact) {
     return noticed_;
 }
 
+std::string Detector::new_issue(const View& view) const {
+    const auto it = std::ranges::find_if(view.issues, [&](const auto& one) { return !issues_before_.contains(one); });
+    return it == view.issues.end() ? "" : *it;
+}
+
 bool Detector::is_evident(const View& view, const Contact* contact) {
     if (contact != nullptr) return is_evident(*contact);
     const Member* member = find(view, question_.subject);
@@ -126,9 +143,7 @@ bool Detector::is_evident(const View& view, const Contact* contact) {
             return member != nullptr && member_before_ && member->started != member_before_->started;
         case Evidence::moved: return has_moved(view, member);
         case Evidence::relay_left: return !has_address(view, question_.observer, question_.subject);
-        case Evidence::issue:
-            return std::any_of(view.issues.begin(), view.issues.end(),
-                               [&](const auto& one) { return !issues_before_.contains(one); });
+        case Evidence::issue: return !new_issue(view).empty();
         default: return false;
     }
 }
@@ -179,8 +194,7 @@ bool may_lose(const Fault& fault, const std::string& observer, const std::string
     switch (spec(fault.primitive).evidence) {
         case Evidence::gone:
         case Evidence::restarted:
-        case Evidence::
-            moved:  // Where all its neighbours are behind routers, these drop what comes from its new address.
+        case Evidence::moved:  // Neighbours behind routers drop what comes from its new address.
             // Those who were cut off together keep each other.
             return spec(fault.primitive).observers == Observers::sides ? subject_hit != observer_hit
                                                                        : subject_hit || observer_hit;

@@ -24,6 +24,9 @@ struct Question {
     base::Duration at_least{};
 };
 
+// The URL of the relay that a member serves itself; empty if it serves none.
+[[nodiscard]] std::string served_relay(const Member& member);
+
 // Who must find what, given who runs. Without targets: nothing.
 [[nodiscard]] std::vector<Question> questions(const Fault& fault, const std::vector<Node>& nodes,
                                               const std::vector<std::pair<std::string, View>>& views);
@@ -42,6 +45,8 @@ public:
     bool look(const View& view, const Contact* contact);
     [[nodiscard]] bool has_noticed() const { return noticed_; }
     [[nodiscard]] const Question& question() const { return question_; }
+    // A health issue that the observer did not have before; empty if there is none.
+    [[nodiscard]] std::string new_issue(const View& view) const;
 
 private:
     [[nodiscard]] bool is_evident(const View& view, const Contact* contact);

@@ -29,7 +29,9 @@ Plan::Plan(PlanOptions options, std::vector<Node> nodes, std::vector<std::string
     : options_(std::move(options)), rng_(options_.seed), nodes_(std::move(nodes)), relays_(std::move(relays)) {
     if (options_.primitives.empty()) options_.primitives = all_of_them();
     options_.at_once = std::clamp<std::size_t>(options_.at_once, 1, kAtOnceMax);
-    std::erase_if(nodes_, [](const Node& node) { return !node.is_running || !node.accepts_faults; });
+    std::erase_if(nodes_, [&](const Node& node) {
+        return !node.is_running || !node.accepts_faults || std::ranges::count(options_.spared, node.name) > 0;
+    });
     std::sort(nodes_.begin(), nodes_.end(), [](const Node& a, const Node& b) { return a.name < b.name; });
     std::sort(relays_.begin(), relays_.end());
 }

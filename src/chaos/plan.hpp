@@ -28,6 +28,7 @@ struct Step {
 struct PlanOptions {
     std::uint64_t seed = 1;
     std::vector<Primitive> primitives;  // Empty: all.
+    std::vector<std::string> spared;    // Nodes that are never targets.
     base::Duration pause_min = std::chrono::seconds(1), pause_max = std::chrono::seconds(5);
     std::size_t at_once = 1;  // Faults of one step, at most; up to kAtOnceMax.
 };

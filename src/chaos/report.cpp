@@ -153,6 +153,7 @@ std::string to_json(const SoakReport& report) {
     for (const Primitive primitive : report.plan.primitives)
         chosen.emplace_back(spec(primitive).name);
     const json::object plan{{"primitives", std::move(chosen)},
+                            {"spared", texts(report.plan.spared)},
                             {"pause_min_ms", ms(report.plan.pause_min)},
                             {"pause_max_ms", ms(report.plan.pause_max)},
                             {"at_once", report.plan.at_once}};

@@ -60,6 +60,16 @@ TEST(Plan, DependsOnTheSeedAndTheNodesAlone) {
     EXPECT_EQ(seen.size(), kPrimitives);
 }
 
+TEST(Plan, NeverHitsWhoIsSpared) {
+    IdealCluster cluster;
+    PlanOptions options = options_of(7);
+    options.spared = {"mesh1.broker.aa0001"};
+    Plan plan(options, cluster.nodes(), cluster.relays());
+    for (int i = 0; i < 200; ++i)
+        for (const Fault& fault : plan.next().faults)
+            EXPECT_EQ(std::ranges::count(fault.targets, options.spared[0]), 0) << to_text(fault);
+}
+
 TEST(Plan, WhereNobodyFitsThereIsNoTarget) {
     IdealCluster cluster;
     PlanOptions options;

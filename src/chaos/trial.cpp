@@ -37,6 +37,10 @@ public:
 
     TrialResult run() {
         if (std::string why = unfit(); !why.empty()) return end(Verdict::skipped, std::move(why));
+        const std::string wrong = wrong_after(cluster_, kCalmMax, options_.look_every, options_.is_cancelled);
+        if (is_cancelled()) return end(Verdict::skipped, std::string(kCancelled));
+        if (!wrong.empty())
+            return end(Verdict::not_healed, "the cluster is not well before anything was done: " + wrong);
         prepare();
         if (detectors_.empty()) return end(Verdict::skipped, "nobody is there who could notice it");
         Revert revert(cluster_);
@@ -79,10 +83,12 @@ private:
     void watch();
     void look();
     void heal(Revert& revert);
-    void check_losses(const Views& views, const std::vector<Node>& nodes);
+    void check_losses(const Views& views);
+    [[nodiscard]] std::string false_loss(const Views& views, const std::vector<Node>& nodes);
     [[nodiscard]] bool may_be_lost(const std::string& observer, const std::string& subject) const;
     [[nodiscard]] bool is_silent(const std::string& node, const Fault* but = nullptr) const;
     [[nodiscard]] std::string late() const;
+    [[nodiscard]] std::string lasting_issue();
     [[nodiscard]] bool is_cancelled() const { return options_.is_cancelled && options_.is_cancelled(); }
 
     Cluster& cluster_;
@@ -119,10 +125,7 @@ std::string Trial::unfit() {
             nearby_.push_back(target);
         }
     }
-    if (faults_.empty()) return "no fault was named";
-    const std::string wrong = wrong_after(cluster_, kCalmMax, options_.look_every, options_.is_cancelled);
-    if (is_cancelled()) return std::string(kCancelled);
-    return wrong.empty() ? "" : "the cluster is not well before anything was done: " + wrong;
+    return faults_.empty() ? "no fault was named" : "";
 }
 
 bool Trial::is_silent(const std::string& node, const Fault* but) const {
@@ -160,13 +163,22 @@ void Trial::prepare() {
     }
     for (std::size_t i = 0; i < asked.size(); ++i) {
         const Pair pair{asked[i].observer, asked[i].subject};
+        // A node that records no traces, as that of the console, does not compare clocks.
+        const auto has_clock = [](const Contact& contact) { return contact.clock_ahead.has_value(); };
+        if (asked[i].evidence == Evidence::clock && std::ranges::none_of(usual[pair], has_clock)) continue;
         const View& view = views.at(asked[i].observer);
         detectors_.push_back({Detector(std::move(asked[i]), view, usual[pair]), about[i], {}});
     }
 }
 
-// Rule 4. `nodes` as they are now: others may end them, too.
-void Trial::check_losses(const Views& views, const std::vector<Node>& nodes) {
+// Rule 4. Somebody else may have ended a node, so a loss is checked against who runs now.
+void Trial::check_losses(const Views& views) {
+    if (false_loss(views, nodes_).empty()) return;
+    if (std::string loss = false_loss(views, cluster_.nodes()); !loss.empty())
+        judge(Verdict::noticed_falsely, std::move(loss));
+}
+
+std::string Trial::false_loss(const Views& views, const std::vector<Node>& nodes) {
     std::map<std::string, std::string> meshes;
     for (const Node& node : nodes_)
         if (node.is_running) meshes[node.name] = node.mesh;
@@ -179,11 +191,11 @@ void Trial::check_losses(const Views& views, const std::vector<Node>& nodes) {
             if (may_be_lost(observer, node.name)) continue;
             const auto times = static_cast<std::size_t>(std::count(view.buried.begin(), view.buried.end(), node.name));
             if (times > buried_before_[observer].count(node.name))
-                return judge(Verdict::noticed_falsely, observer + " declared " + node.name + " dead, which runs");
-            if (!listed.contains(node.name))
-                return judge(Verdict::noticed_falsely, observer + " does not list " + node.name + ", which runs");
+                return observer + " declared " + node.name + " dead, which runs";
+            if (!listed.contains(node.name)) return observer + " does not list " + node.name + ", which runs";
         }
     }
+    return "";
 }
 
 void Trial::look() {
@@ -191,7 +203,7 @@ void Trial::look() {
     for (const Node& node : nodes_)
         if (node.is_running && (options_.deed == Deed::nothing || !is_silent(node.name)))
             if (auto view = cluster_.ask(node.name)) views.emplace(node.name, std::move(*view));
-    check_losses(views, cluster_.nodes());
+    check_losses(views);
     std::vector<Pair> pairs;
     std::vector<Watched*> asking;
     const auto note = [&](Watched& watched, const View& view, const Contact* contact) {
@@ -257,6 +269,17 @@ void Trial::watch() {
         if (const std::string names = late(); !names.empty()) judge(Verdict::not_noticed, names);
 }
 
+// A health issue that a fault has caused must end with it.
+std::string Trial::lasting_issue() {
+    for (const Watched& watched : detectors_) {
+        const Question& question = watched.detector.question();
+        const auto view = question.evidence == Evidence::issue ? cluster_.ask(question.observer) : std::nullopt;
+        if (const std::string issue = view ? watched.detector.new_issue(*view) : ""; !issue.empty())
+            return question.observer + " still has the issue " + issue;
+    }
+    return "";
+}
+
 void Trial::heal(Revert& revert) {
     base::Duration limit{};
     for (const Fault& fault : faults_)
@@ -268,10 +291,11 @@ void Trial::heal(Revert& revert) {
             if (!undone) return undone.error().message;
             observer_.on_reverted();
         }
-        return wrong_in(cluster_, nearby_);
+        const std::string issue = lasting_issue();
+        return issue.empty() ? wrong_in(cluster_, nearby_) : issue;
     };
-    std::string wrong = look_again();
     const base::TimePoint reverted = cluster_.now();
+    std::string wrong = look_again();
     while (!wrong.empty() && cluster_.now() - reverted <= limit) {
         cluster_.wait(options_.look_every);
         wrong = look_again();
@@ -283,7 +307,7 @@ void Trial::heal(Revert& revert) {
         judge(Verdict::not_healed, wrong);
     }
     const std::vector<Node> nodes = cluster_.nodes();
-    if (!is_judged_) check_losses(ask_all(cluster_, nodes), nodes);
+    if (!is_judged_) check_losses(ask_all(cluster_, nodes));
     result_.running_after = running(nodes);
     judge(Verdict::passed, "");
 }

@@ -3,7 +3,8 @@
 // One trial: hurt a cluster, ask those who are left until each has noticed, undo it, and wait until all is right again.
 //
 // Rules
-//  1. A trial begins on a cluster that is right (truth.hpp). Else it is skipped, as it is without a target.
+//  1. A trial begins on a cluster that is right (truth.hpp). One that does not get right within a minute has not
+//     healed from something earlier: that fails the trial. A trial without a target is skipped.
 //  2. What was applied is always reverted: also when a call throws, and when something was noticed falsely.
 //  3. The same trial with nothing applied is the negative control: it has the same questions and the same clock, and
 //     passes if nobody notices anything.

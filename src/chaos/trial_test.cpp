@@ -144,10 +144,20 @@ TEST(Trial, BeginsOnlyWhereAllIsWell) {
         if (name == "mesh2.broker.bb0001") view.members.front().is_suspected = true;
     };
     const TrialResult result = attempt(cluster, *parse_fault("kill-node mesh1.broker.aa0001"));
-    EXPECT_EQ(result.verdict, Verdict::skipped);
+    EXPECT_EQ(result.verdict, Verdict::not_healed) << "or a soak would pass whose cluster broke between two steps";
     EXPECT_EQ(result.why,
               "the cluster is not well before anything was done: mesh2.broker.bb0001 suspects mesh2.broker.bb0001");
     EXPECT_TRUE(cluster.applied.empty());
+}
+
+TEST(Trial, HasNotHealedWhileTheIssueOfAFullDiskLasts) {
+    IdealCluster cluster;
+    cluster.distort = [&](const std::string&, View& view) {
+        if (!cluster.applied.empty()) view.issues = {"cannot_write"};
+    };
+    const TrialResult result = attempt(cluster, *parse_fault("disk-full mesh1.broker.aa0001"));
+    EXPECT_EQ(result.verdict, Verdict::not_healed);
+    EXPECT_EQ(result.why, "mesh1.broker.aa0001 still has the issue cannot_write");
 }
 
 // What an observer heard, a word each.

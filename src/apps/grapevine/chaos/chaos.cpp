@@ -2,9 +2,7 @@
 
 #include <unistd.h>
 
-#include <fstream>
 #include <optional>
-#include <sstream>
 
 #include <boost/json.hpp>
 
@@ -12,6 +10,7 @@
 #include "apps/grapevine/chaos/event_lines.hpp"
 #include "apps/grapevine/chaos/side_load.hpp"
 #include "apps/grapevine/command.hpp"
+#include "apps/grapevine/mesh/mesh_options.hpp"
 #include "apps/grapevine/shared/figures.hpp"
 #include "apps/grapevine/shared/json_rows.hpp"
 #include "apps/grapevine/shared/query.hpp"
@@ -49,7 +48,7 @@ std::string parameters_text(const chaos::PrimitiveSpec& spec) {
     return text;
 }
 
-int run_ls(const cli::Parsed& parsed) {
+int run_chaos_ls(const cli::Parsed& parsed) {
     std::string lines;
     std::vector<std::vector<Cell>> rows;
     for (const chaos::PrimitiveSpec& spec : chaos::primitives()) {
@@ -248,8 +247,9 @@ base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
     if (!at_once) return tl::unexpected(at_once.error());
     options.seed = *seed;
     options.at_once = *at_once;
-    std::istringstream names(parsed.text("--primitives"));
-    for (std::string name; std::getline(names, name, ',');) {
+    if (parsed.has("--spare")) options.spared = split_commas(parsed.text("--spare"));
+    if (!parsed.has("--primitives")) return options;
+    for (const std::string& name : split_commas(parsed.text("--primitives"))) {
         const auto primitive = chaos::parse_primitive(name);
         if (!primitive) return base::invalid("--primitives: " + primitive.error().message);
         options.primitives.push_back(*primitive);
@@ -258,7 +258,7 @@ base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
 }
 
 template <typename Run>
-int run_soak_command(const cli::Parsed& parsed, std::string_view command, std::uint64_t seed, Run run) {
+int run_soak_command(const cli::Parsed& parsed, std::string_view command, const chaos::PlanOptions& plan, Run run) {
     std::optional<std::uint64_t> rate;
     if (parsed.has("--while")) {
         const auto load = parse_side_load(parsed.text("--while"));
@@ -267,6 +267,9 @@ int run_soak_command(const cli::Parsed& parsed, std::string_view command, std::u
     }
     auto arena = enter(parsed);
     if (!arena) return fail_query(arena.error());
+    for (const std::string& name : plan.spared)
+        if (arena->cluster->data_dir(name).empty())
+            return fail_query({base::ErrorCode::not_found, "--spare: no node '" + base::printable(name) + "' runs"});
     end_on_signals();
     std::optional<SideLoad> load;
     if (rate) load.emplace(senders_of(*arena->cluster), *rate);
@@ -276,7 +279,7 @@ int run_soak_command(const cli::Parsed& parsed, std::string_view command, std::u
     options.is_cancelled = options.trial.is_cancelled;
     if (parsed.has("--events")) {
         options.on_step = [&](const chaos::StepResult& step) { events.judged(step.step.faults, step.result); };
-        events.begun(command, seed);
+        events.begun(command, plan.seed);
     } else if (!parsed.has("--json")) {
         options.on_step = show_step;
     }
@@ -290,10 +293,9 @@ int run_soak(const cli::Parsed& parsed) {
     const auto time = base::parse_duration("--for", parsed.text("--for", "5m"), {1s, 30 * 24h});
     if (!plan) return cli::fail_with(plan.error());
     if (!time) return cli::fail_with(time.error());
-    return run_soak_command(parsed, "soak", plan->seed,
-                            [&](chaos::Cluster& cluster, const chaos::SoakOptions& options) {
-                                return chaos::run_soak(cluster, *plan, *time, options);
-                            });
+    return run_soak_command(parsed, "soak", *plan, [&](chaos::Cluster& cluster, const chaos::SoakOptions& options) {
+        return chaos::run_soak(cluster, *plan, *time, options);
+    });
 }
 
 int run_replay(const cli::Parsed& parsed) {
@@ -302,7 +304,7 @@ int run_replay(const cli::Parsed& parsed) {
     if (!text) return cli::fail_with(text.error());
     const auto earlier = chaos::read_report(*text);
     if (!earlier) return cli::fail_with(earlier.error());
-    return run_soak_command(parsed, "replay", earlier->plan.seed,
+    return run_soak_command(parsed, "replay", earlier->plan,
                             [&](chaos::Cluster& cluster, const chaos::SoakOptions& options) {
                                 return chaos::replay(cluster, *earlier, options);
                             });
@@ -314,6 +316,7 @@ constexpr cli::Flag kSeedFlag{"--seed", cli::Arity::one, "N", "of every choice",
 constexpr cli::Flag kWhileFlag{"--while", cli::Arity::one, "delivery=N/s",
                                "send so many messages a second between the meshes meanwhile"};
 constexpr cli::Flag kControlFlag{"--control", cli::Arity::none, "", "do nothing, and see that nobody notices anything"};
+constexpr cli::Flag kKernelFlag{"--kernel", cli::Arity::none, "", "let the kernel do the faults of the network (root)"};
 constexpr cli::Flag kEventsFlag{"--events", cli::Arity::none, "", "one JSON object for each event, as it happens"};
 constexpr cli::Flag kReportFlag{"--report", cli::Arity::one, "FILE", "write what happened as JSON"};
 
@@ -327,7 +330,7 @@ Command chaos_ls_command() {
                 "after the end of the fault, at the latest.",
             .codes = "0 done",
             .flags = {kJsonFlag},
-            .run = run_ls};
+            .run = run_chaos_ls};
 }
 
 Command chaos_run_command() {
@@ -338,7 +341,7 @@ Command chaos_run_command() {
                 "For example: grapevine chaos run slow-link mesh1.broker.0c73aa mesh1.broker.edbb46 delay=250ms. "
                 "Without a TARGET, --seed chooses. The fault ends with this command, however it ends.",
             .codes = kCodes,
-            .flags = {kUpFlag, kSeedFlag, kControlFlag, kJsonFlag, kEventsFlag},
+            .flags = {kUpFlag, kSeedFlag, kControlFlag, kKernelFlag, kJsonFlag, kEventsFlag},
             .run = run_trial_command};
 }
 
@@ -351,7 +354,9 @@ Command chaos_soak_command() {
         .flags = {{"--for", cli::Arity::one, "TIME", "how long: 30s, 5m, 2h", "5m"},
                   kSeedFlag,
                   {"--at-once", cli::Arity::one, "N", "faults of one step, at most", "1"},
-                  {"--primitives", cli::Arity::one, "NAME,...", "of which these (default: all)"},
+                  {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
+                  {"--spare", cli::Arity::one, "NODE,...", "never hurt these nodes, so that a leak would show in them"},
+                  kKernelFlag,
                   kWhileFlag,
                   kReportFlag,
                   kUpFlag,
@@ -366,7 +371,7 @@ Command chaos_replay_command() {
             .summary = "do again what a soak did, by its report",
             .details = "Nodes that are not there any more are replaced by others of the same mesh and type.",
             .codes = kCodes,
-            .flags = {kWhileFlag, kReportFlag, kUpFlag, kJsonFlag, kEventsFlag},
+            .flags = {kWhileFlag, kKernelFlag, kReportFlag, kUpFlag, kJsonFlag, kEventsFlag},
             .run = run_replay};
 }
 

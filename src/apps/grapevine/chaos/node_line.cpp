@@ -33,14 +33,16 @@ base::Result<boost::json::object> NodeLine::ask(std::string_view request) {
 // Collects whom the node has declared dead since the last call.
 void NodeLine::listen() {
     if (!listening_) {
+        view_.reset();
         auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
         if (!socket || !socket->ask(R"({"op":"watch"})", kNodeAnswerMax)) return;
         listening_ = std::move(*socket);
     }
     while (true) {
         const auto line = listening_->try_line();
+        if (line && !*line) return;
+        view_.reset();
         if (!line) return listening_.reset();
-        if (!*line) return;
         const auto event = io::parse_json_object("node", **line);
         if (!event) continue;
         const std::string kind = text_in(*event, "event");
@@ -48,7 +50,10 @@ void NodeLine::listen() {
     }
 }
 
-std::optional<chaos::View> NodeLine::view() {
+std::optional<chaos::View> NodeLine::view(base::TimePoint now) {
+    listen();
+    if (view_ && now - viewed_ < kViewAgeMax) return view_;
+    view_.reset();
     const auto answer = ask(R"({"op":"ls"})");
     const auto status = answer ? ask(R"({"op":"status"})") : answer;
     if (!status) return std::nullopt;
@@ -62,9 +67,17 @@ std::optional<chaos::View> NodeLine::view() {
             const std::string code = text_in(issue, "code");
             if (code != kInjected) view.issues.push_back(code);
         });
-    listen();
     view.buried = buried_;
-    return view;
+    viewed_ = now;
+    return view_ = std::move(view);
+}
+
+std::optional<std::uint16_t> NodeLine::port() {
+    const auto network = ask(R"({"op":"network"})");
+    if (network)
+        for (const std::string& text : texts_in(*network, "bound"))
+            if (const auto addr = base::SocketAddr::parse(text)) return addr->port;
+    return std::nullopt;
 }
 
 OpenContact NodeLine::begin(const std::string& request, base::TimePoint now) {

@@ -20,6 +20,7 @@
 namespace grapevine::apps {
 
 inline constexpr base::Duration kNodeAnswerMax = std::chrono::seconds(1);
+inline constexpr base::Duration kViewAgeMax = std::chrono::seconds(2);
 
 // A question that is under way. Absent: it could not be asked.
 struct OpenContact {
@@ -31,8 +32,11 @@ class NodeLine {
 public:
     explicit NodeLine(std::string data_dir) : data_dir_(std::move(data_dir)) {}
 
-    // Absent: it does not answer.
-    std::optional<chaos::View> view();
+    // Absent: it does not answer. Asking ten times a second would cost a node ten times its idle CPU. So it is asked
+    // only if it has told of an event since, or if its last answer is older than kViewAgeMax.
+    std::optional<chaos::View> view(base::TimePoint now);
+    // The UDP port that it is bound to.
+    std::optional<std::uint16_t> port();
 
     // Sends a small request to another node; `request` is {"op":"ping"} or {"op":"send"}. Sockets are used again.
     OpenContact begin(const std::string& request, base::TimePoint now);
@@ -50,6 +54,8 @@ private:
     std::optional<io::ControlClient> asking_;
     std::optional<io::ControlClient> listening_;
     std::vector<std::string> buried_;
+    std::optional<chaos::View> view_;  // Absent: something has changed.
+    base::TimePoint viewed_;
     std::vector<io::ControlClient> idle_;
     std::optional<io::ControlClient> holding_;  // The node ends its faults when this is closed.
 };

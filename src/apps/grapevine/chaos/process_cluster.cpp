@@ -12,6 +12,7 @@
 #include "apps/grapevine/supervisor/process_stat.hpp"
 #include "apps/grapevine/supervisor/supervisor_request.hpp"
 #include "base/units.hpp"
+#include "chaos/evidence.hpp"
 #include "io/control/json.hpp"
 #include "io/control/registry.hpp"
 
@@ -27,18 +28,6 @@ std::string as_line(const object& request) {
     return boost::json::serialize(request);
 }
 
-// A URL names the node that serves the relay by one of its own addresses.
-std::string served_url(const chaos::Member& member) {
-    for (const std::string& url : member.addresses) {
-        const std::size_t scheme = url.find("://");
-        if (scheme == std::string::npos) continue;
-        std::string place = url.substr(scheme + 3);
-        if (place.ends_with('/')) place.pop_back();
-        if (std::find(member.addresses.begin(), member.addresses.end(), place) != member.addresses.end()) return url;
-    }
-    return {};
-}
-
 }  // namespace
 
 base::Result<std::unique_ptr<ProcessCluster>> ProcessCluster::open(const cli::Parsed& parsed) {
@@ -50,6 +39,11 @@ base::Result<std::unique_ptr<ProcessCluster>> ProcessCluster::open(const cli::Pa
     cluster->look();
     if (cluster->processes_.empty())
         return base::fail(base::ErrorCode::not_found, "no node runs here; start some with grapevine up --allow-faults");
+    if (parsed.has("--kernel")) {
+        auto kernel = KernelFaults::open();
+        if (!kernel) return tl::unexpected(kernel.error());
+        cluster->kernel_ = std::move(*kernel);
+    }
     return cluster;
 }
 
@@ -142,7 +136,7 @@ NodeLine* ProcessCluster::line_to(const std::string& node) {
 
 std::optional<chaos::View> ProcessCluster::ask(const std::string& node) {
     NodeLine* line = line_to(node);
-    return line == nullptr ? std::nullopt : line->view();
+    return line == nullptr ? std::nullopt : line->view(now());
 }
 
 std::vector<std::string> ProcessCluster::relays() {
@@ -151,7 +145,8 @@ std::vector<std::string> ProcessCluster::relays() {
         const auto view = process.node.is_running ? ask(process.node.name) : std::nullopt;
         if (!view) continue;
         for (const chaos::Member& member : view->members)
-            if (std::string url = member.name == process.node.name ? served_url(member) : std::string(); !url.empty())
+            if (std::string url = member.name == process.node.name ? chaos::served_relay(member) : std::string();
+                !url.empty())
                 out.push_back(std::move(url));
     }
     std::sort(out.begin(), out.end());
@@ -257,7 +252,16 @@ bool ProcessCluster::tells_clock(const std::string& node) {
     return false;
 }
 
+NodePorts ProcessCluster::ports() {
+    NodePorts out;
+    for (const Process& process : processes_)
+        if (const auto port = process.node.is_running ? line_to(process.node.name)->port() : std::nullopt)
+            out.emplace(process.node.name, *port);
+    return out;
+}
+
 base::Status ProcessCluster::apply(const chaos::Fault& fault) {
+    if (kernel_ && KernelFaults::covers(fault.primitive)) return kernel_->apply(fault, ports());
     std::vector<Known> everybody;
     for (const Process& process : processes_)
         if (process.node.is_running) everybody.push_back({process.node.name, process.id});
@@ -265,7 +269,7 @@ base::Status ProcessCluster::apply(const chaos::Fault& fault) {
         for (const Known& node : everybody)
             if (const auto view = ask(node.name))
                 for (const chaos::Member& member : view->members)
-                    if (member.name == node.name && served_url(member) == relay) return node.name;
+                    if (member.name == node.name && chaos::served_relay(member) == relay) return node.name;
         return std::string();
     };
     const FaultRequests requests = requests_for(fault, everybody, server_of);
@@ -290,7 +294,8 @@ base::Status ProcessCluster::apply(const chaos::Fault& fault) {
 }
 
 base::Status ProcessCluster::revert() {
-    base::Status done = release();
+    base::Status done = kernel_ ? kernel_->revert() : base::Status{};
+    if (const auto released = release(); !released) done = released;
     for (const std::string& node : hurt_) {
         const auto line = lines_.find(node);
         if (line == lines_.end()) continue;

@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #include "apps/grapevine/chaos/fault_requests.hpp"
+#include "apps/grapevine/chaos/kernel_faults.hpp"
 #include "apps/grapevine/chaos/node_line.hpp"
 #include "apps/grapevine/shared/query.hpp"
 #include "chaos/cluster.hpp"
@@ -25,7 +26,8 @@ namespace grapevine::apps {
 
 class ProcessCluster final : public chaos::Cluster {
 public:
-    // --up of `parsed` names the supervisor. Errors: not_found, where nobody runs who could be hurt.
+    // --up of `parsed` names the supervisor, and with --kernel the kernel does the faults of the network.
+    // Errors: not_found, where nobody runs who could be hurt; those of KernelFaults::open.
     static base::Result<std::unique_ptr<ProcessCluster>> open(const cli::Parsed& parsed);
 
     [[nodiscard]] base::TimePoint now() const override;
@@ -61,6 +63,7 @@ private:
     NodeLine* line_to(const std::string& node);
     [[nodiscard]] bool allows_faults(const Process& process);
     [[nodiscard]] bool tells_clock(const std::string& node);
+    [[nodiscard]] NodePorts ports();
     void forget_entries(const std::vector<std::string>& nodes) const;
     base::Status supervise(const std::vector<std::string>& requests);
     base::Status supervise_for_now(const std::vector<std::string>& requests);
@@ -68,6 +71,7 @@ private:
 
     cli::Parsed parsed_;
     bool is_supervised_ = false;
+    std::unique_ptr<KernelFaults> kernel_;
     std::vector<Process> processes_;  // As of the last look.
     std::map<std::string, Line> lines_;
     std::map<std::string, bool> allows_;  // By name and process.

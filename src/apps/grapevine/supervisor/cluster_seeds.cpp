@@ -8,6 +8,7 @@
 #include "apps/grapevine/supervisor/cluster.hpp"
 #include "io/files/authority_file.hpp"
 #include "node/mesh_fabric.hpp"
+#include "wire/addr.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -43,6 +44,15 @@ Candidates candidates(const std::vector<const Child*>& children, const Child& ch
     return out;
 }
 
+std::vector<std::string> relays_in(const std::vector<std::string>& tickets) {
+    std::vector<std::string> urls;
+    for (const std::string& ticket : tickets)
+        if (const auto node = wire::parse_ticket(ticket))
+            for (const wire::TransportAddr& addr : node->addrs)
+                if (const auto* url = std::get_if<wire::RelayUrl>(&addr)) urls.push_back(url->text);
+    return urls;
+}
+
 }  // namespace
 
 // Numbers count from 1 among the children that are known, so that a directory that is kept is used again.
@@ -63,6 +73,7 @@ base::Result<ChildId> Cluster::add(const std::string& mesh, const std::string& t
     node.budgets = budgets;
     node.data_dir = free_data_dir(mesh, type);
     node.allow_faults = spec_.allow_faults;
+    node.serves_relay = spec_.has_relays && type == node::kGatewayType;
     const auto id = supervisor_->add(std::move(node));
     if (id) members_.try_emplace(*id);
     return id;
@@ -79,6 +90,11 @@ std::optional<Seeds> Cluster::seeds_for(const Child& child) const {
         Candidates fabric = candidates(children, child, beside);
         if (fabric.worth_waiting()) return std::nullopt;
         seeds.fabric = std::move(fabric).tickets();
+    } else {
+        const auto serves = [&](const Child& other) { return other.spec.serves_relay && in_mesh(other); };
+        Candidates servers = candidates(children, child, serves);
+        if (servers.one_comes) return std::nullopt;
+        seeds.relays = relays_in(std::move(servers).tickets());
     }
     return seeds;
 }

@@ -109,6 +109,9 @@ std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seed
         append("--seed", seed);
     for (const std::string& seed : seeds.fabric)
         append("--fabric-seed", seed);
+    for (const std::string& relay : seeds.relays)
+        append("--relay", relay);
+    if (spec.serves_relay) command.emplace_back("--serve-relay");
     if (!spec.authority.empty()) {
         append("--authority", spec.authority);
         for (const std::filesystem::path& ticket : spec.tickets)

@@ -54,6 +54,7 @@ struct NodeSpec {
     std::string authority{};                       // Of a closed mesh: the public id,
     std::vector<std::filesystem::path> tickets{};  // and the node's own ticket, and those for visits.
     bool allow_faults = false;                     // As the setting of a node.
+    bool serves_relay = false;
 };
 
 // Tickets by which a node enters its mesh and, a gateway, the fabric. They change from life to life: a port is of one
@@ -61,6 +62,7 @@ struct NodeSpec {
 struct Seeds {
     std::vector<std::string> mesh;
     std::vector<std::string> fabric;
+    std::vector<std::string> relays{};  // URLs.
 };
 
 // waiting: has no process yet. wedged: its process is stopped (SIGSTOP) and shows no sign of life.

@@ -75,6 +75,8 @@ std::vector<cli::Flag> up_flags() {
         {"--respawn", cli::Arity::none, "", "start a node that died again, with the same identity"},
         {"--closed", cli::Arity::none, "",
          "closed meshes: an authority of each in the data directory, and a ticket for each node"},
+        {"--relays", cli::Arity::none, "",
+         "each gateway serves a relay, and the other nodes of its mesh connect to it"},
         {"--allow-faults", cli::Arity::none, "",
          "for tests: let local programs inject faults into the nodes, as lost packets or a full disk"},
         {"--console", cli::Arity::one, "ADDR:PORT",
@@ -110,6 +112,12 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
         if (!has_type(options.cluster, "gateway") || !has_type(options.cluster, "broker"))
             return base::invalid("--produce: needs a gateway and a broker in each mesh (--per-mesh)");
         options.produce = *rate;
+    }
+    options.cluster.has_relays = parsed.has("--relays");
+    if (options.cluster.has_relays) {
+        if (!has_type(options.cluster, "gateway")) return base::invalid("--relays: needs a gateway (--per-mesh)");
+        // Gateways start first, because the others are told their URLs.
+        std::ranges::stable_partition(options.cluster.per_mesh, [](const auto& one) { return one.type == "gateway"; });
     }
     options.data_dir = parsed.text("--data-dir");
     options.cluster.on_death = parsed.has("--respawn") ? OnDeath::respawn : OnDeath::leave_dead;
