@@ -2,7 +2,9 @@
 // says with what processes and survivors say. Fails if a difference lasts longer than LATE_MS, or if the page is called
 // live over data older than FRESH_MS.
 //
-//   node e2e/soak.mjs [SECONDS]
+//   node e2e/soak.mjs [SECONDS] [--watch]
+//
+// With --watch it only compares, while somebody else hurts the nodes: `grapevine chaos soak`, for example.
 //
 // Environment: as run.mjs, and GRAPEVINE_NODES: the `nodes` of `grapevine up --json`.
 
@@ -15,7 +17,9 @@ import { open } from './browser.mjs';
 const LATE_MS = 5000;
 const FRESH_MS = 10_000;
 const ACT_MS = 6000;
+const WELL = ['member', 'over its budget'];
 const seconds = Number(process.argv[2] ?? 1800);
+const onlyWatches = process.argv.includes('--watch');
 const consolePid = Number(process.env.GRAPEVINE_CONSOLE_PID);
 const nodes = JSON.parse(process.env.GRAPEVINE_NODES).map((node) => ({ ...node, wedged: false }));
 const pick = (list) => list[Math.floor(Math.random() * list.length)];
@@ -52,17 +56,20 @@ function processOf(node) {
 
 // What is right to say of each node: by its process, and by the directories of those that run.
 async function truth() {
-  const running = nodes.filter((node) => processOf(node) && processOf(node).state !== 'T');
-  const told = (await Promise.all(running.map((node) => ask(node, { op: 'ls' })))).filter((answer) => answer?.ok);
+  const running = nodes.filter((node) => (processOf(node)?.state ?? 'T') !== 'T');
+  const asked = await Promise.all(running.map(async (by) => ({ by, answer: await ask(by, { op: 'ls' }) })));
+  const told = asked.filter(({ answer }) => answer?.ok);
   const right = new Map();
   for (const node of nodes) {
     const life = processOf(node);
-    const rows = told.flatMap((answer) => answer.nodes.filter((row) => row.id === node.id));
+    const others = told.filter(({ by }) => by !== node && by.mesh === node.mesh);
+    const rows = others.flatMap(({ answer }) => answer.nodes.filter((row) => row.id === node.id));
     if (!life) right.set(node.name, ['dead', 'ended', 'left']);
     else if (life.state === 'T') right.set(node.name, ['wedged']);
-    else if (rows.some((row) => row.suspected_by.length > 0)) right.set(node.name, ['suspected', 'member', 'starting']);
-    else if (rows.length > 0) right.set(node.name, ['member', 'over its budget']);
-    else right.set(node.name, ['starting', 'dead', 'ended', 'unknown']);
+    // Where a mesh is in parts, the larger part counts.
+    else if (rows.length * 2 < others.length) right.set(node.name, ['starting', 'suspected', 'dead', 'unknown']);
+    else if (rows.some((row) => row.suspected_by.length > 0)) right.set(node.name, ['suspected', 'starting', ...WELL]);
+    else right.set(node.name, WELL);
   }
   return right;
 }
@@ -104,9 +111,12 @@ async function act() {
 await until('the page has all nodes', async () => Object.keys(await shown()).length >= nodes.length, 60_000);
 const began = Date.now();
 const differs = new Map();
-const counts = { looks: 0, acts: 0, hangs: 0, longest: 0 };
+const counts = { looks: 0, acts: 0, hangs: 0, longest: 0, wrong: 0 };
 const words = {}; // How often each was shown, and was right.
-const wrong = [];
+function wrong(what) {
+  counts.wrong += 1;
+  console.error(`console, after ${Math.round((Date.now() - began) / 1000)} s: ${what}`);
+}
 let acted = Date.now();
 let hung = Date.now();
 while (Date.now() - began < seconds * 1000) {
@@ -123,11 +133,11 @@ while (Date.now() - began < seconds * 1000) {
     const lasted = Date.now() - since;
     counts.longest = Math.max(counts.longest, lasted);
     if (lasted > LATE_MS) {
-      wrong.push(`${name} is shown as '${says[name]}' for ${lasted} ms, and is one of ${allowed.join(', ')}`);
+      wrong(`${name} is shown as '${says[name]}' for ${lasted} ms, and is one of ${allowed.join(', ')}`);
       differs.delete(name);
     }
   }
-  if (Date.now() - acted > ACT_MS) {
+  if (!onlyWatches && Date.now() - acted > ACT_MS) {
     const [action, node] = await act();
     if (action === 'crash') process.kill(processOf(node).pid, 'SIGKILL');
     else void post(`/api/nodes/${node.id}/${action}`);
@@ -139,7 +149,7 @@ while (Date.now() - began < seconds * 1000) {
     const stopped = Date.now();
     while (Date.now() - stopped < 15_000) {
       if ((await word()) === 'live' && Date.now() - stopped > FRESH_MS)
-        wrong.push(`live ${Date.now() - stopped} ms after the console had stopped`);
+        wrong(`live ${Date.now() - stopped} ms after the console had stopped`);
       await page.waitForTimeout(250);
     }
     process.kill(consolePid, 'SIGCONT');
@@ -148,9 +158,9 @@ while (Date.now() - began < seconds * 1000) {
     hung = Date.now();
     differs.clear();
   }
-  if ((await word()) === 'live' && (await silence()) > FRESH_MS / 1000) wrong.push('live over old data');
+  if ((await word()) === 'live' && (await silence()) > FRESH_MS / 1000) wrong('live over old data');
   await page.waitForTimeout(1000);
 }
 await browser.close();
-console.log(JSON.stringify({ seconds, ...counts, words, wrong: wrong.slice(0, 20) }));
-process.exit(wrong.length > 0 ? 1 : 0);
+console.log(JSON.stringify({ seconds, ...counts, words }));
+process.exit(counts.wrong > 0 ? 1 : 0);
