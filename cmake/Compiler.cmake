@@ -30,13 +30,16 @@ endif()
 # Several sources of a library or of a test program as one: a build from nothing takes a third of the time, one after a
 # change of a single source some seconds more. Then two sources of one target may not have names of their own that clash.
 option(GRAPEVINE_UNITY "compile sources in groups" OFF)
+# Large groups parse each header, and compile each template, less often. Small ones are faster after a change.
+set(GRAPEVINE_UNITY_GROUP 48 CACHE STRING "sources of a library in one group")
 if(GRAPEVINE_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_compile_options(grapevine_flags INTERFACE -Wno-subobject-linkage)
+    target_compile_options(grapevine_flags INTERFACE -Wno-subobject-linkage
+        --param=ggc-min-heapsize=524288) # In KiB. Collecting garbage later saves a tenth of the time.
 endif()
 
 function(grapevine_compile_in_groups target size)
-    # Each codec of wire, and each of their tests, has its own tags, rules and checks; each test of node its own keys.
-    if(GRAPEVINE_UNITY AND NOT target MATCHES "wire|^node_test$")
+    # Each test of wire has its own vectors and checks, and each test of node its own keys.
+    if(GRAPEVINE_UNITY AND NOT target MATCHES "^(wire.*|node)_test$")
         set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${size})
     endif()
 endfunction()

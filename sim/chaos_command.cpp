@@ -14,7 +14,6 @@ namespace grapevine::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using chaos::Verdict;
 
 // Each seed has a network of its own kind.
 NetworkConfig chaos_network(std::uint64_t seed) {
@@ -34,7 +33,7 @@ struct ChaosRow {
     void add(const ChaosRun& run) {
         ++runs;
         failed += run.failed() ? 1 : 0;
-        if (run.result.verdict == Verdict::skipped) {
+        if (run.result.verdict == chaos::Verdict::skipped) {
             ++skipped;
             why_skipped = run.result.why;
         }
@@ -99,7 +98,7 @@ void print_row(const ChaosCommand& command, const chaos::PrimitiveSpec& rules, C
 }  // namespace
 
 bool ChaosRun::failed() const {
-    return !faults.empty() || (result.verdict != Verdict::passed && result.verdict != Verdict::skipped);
+    return !faults.empty() || (result.verdict != chaos::Verdict::passed && result.verdict != chaos::Verdict::skipped);
 }
 
 ChaosClusterConfig chaos_cluster_config(std::uint64_t seed, chaos::Primitive primitive) {

@@ -13,7 +13,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::uint64_t kProgressEvery = 500;
+constexpr std::uint64_t kSeedsOfOneLine = 500;
 
 struct Tally {
     std::uint64_t seeds = 0, operations = 0, failed = 0;
@@ -131,7 +131,7 @@ int run_workload_command(const WorkloadCommand& command, std::ostream& out) {
         tally.add(report);
         if (!report.findings.empty()) print_failure(options, report, command.output, out);
         if (seed == command.seeds.last) break;
-        if (tally.seeds % kProgressEvery == 0) print_tally(tally, command.output, out);
+        if (tally.seeds % kSeedsOfOneLine == 0) print_tally(tally, command.output, out);
     }
     print_tally(tally, command.output, out);
     return tally.failed == 0 ? 0 : 1;

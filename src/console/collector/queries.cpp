@@ -32,10 +32,6 @@ bool is_hex(std::string_view text) {
                        [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
 }
 
-std::string text(std::string_view view) {
-    return std::string(view);
-}
-
 json::object trace_row(const Rows& rows) {
     return {{"trace_id", hex_of(rows.blob(0))},
             {"name", rows.text(1)},
@@ -142,7 +138,7 @@ base::Result<std::string> Queries::resolve(std::string_view id) {
     std::string found;
     while (rows.next()) {
         if (!found.empty()) return base::invalid("trace '" + low + "': several traces begin so");
-        found = text(rows.blob(0));
+        found = std::string(rows.blob(0));
     }
     if (const auto read = rows.status(); !read) return tl::unexpected(read.error());
     return found.empty() ? base::Result<std::string>(
@@ -212,7 +208,7 @@ Queries::Answer Queries::boot(std::string_view name) {
         std::string found;
         {
             Rows rows = database_.query(sql, {telemetry::spans::kReady.name, name});
-            found = rows.next() ? text(rows.blob(0)) : std::string{};
+            found = rows.next() ? std::string(rows.blob(0)) : std::string{};
             if (const auto read = rows.status(); !read) return tl::unexpected(read.error());
         }
         if (!found.empty()) return whole_trace(found);

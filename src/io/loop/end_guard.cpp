@@ -21,7 +21,7 @@ using PlainHandler = void (*)(int);
 
 // All of it is read by a signal handler.
 std::atomic<PlainHandler> next_handler[NSIG];
-std::atomic<bool> asked{false};
+std::atomic<bool> is_end_asked{false};
 std::atomic<bool> noted{false};  // By a loop, since it was asked.
 std::atomic<std::int64_t> asked_at{0};
 std::atomic<int> strikes{0};
@@ -62,7 +62,7 @@ void end_now(std::string_view words) {
 }
 
 void on_clock() {
-    if (asked && ++strikes >= 2) {
+    if (is_end_asked && ++strikes >= 2) {
         end_now(
             "grapevine: asked to end, but its event loop has been stuck for 5 s: killed, without leaving in order\n");
     }
@@ -70,7 +70,7 @@ void on_clock() {
 
 void on_request() {
     const std::int64_t now = now_ns();
-    if (!asked.exchange(true)) {
+    if (!is_end_asked.exchange(true)) {
         asked_at = now;
         set_clock(kEndPatience);
     } else if (!noted && now - asked_at > kImpatience.count()) {
@@ -126,11 +126,11 @@ void guard_end(int signal) {
 }
 
 void end_guard_turn_begins() {
-    if (asked) set_clock(kEndPatience);
+    if (is_end_asked) set_clock(kEndPatience);
 }
 
 void end_guard_turn_ends() {
-    if (!asked) return;
+    if (!is_end_asked) return;
     noted = true;
     set_clock(base::Duration(0));
 }
@@ -140,11 +140,11 @@ void end_guard_loop_ends() {
 }
 
 void note_end_asked() {
-    asked = true;
+    is_end_asked = true;
 }
 
 bool end_was_asked() {
-    return asked;
+    return is_end_asked;
 }
 
 }  // namespace grapevine::io

@@ -23,6 +23,7 @@
 #include "base/assert.hpp"
 #include "base/units.hpp"
 #include "io/files/fd.hpp"
+#include "io/loop/clock.hpp"
 #include "io/loop/end_guard.hpp"
 #include "io/loop/loop_descriptor.hpp"
 #include "io/loop/page_memory.hpp"
@@ -38,12 +39,6 @@ namespace asio = boost::asio;
 using Executor = asio::io_context::executor_type;
 using Descriptor = asio::posix::basic_stream_descriptor<Executor>;
 using SignalSet = asio::basic_signal_set<Executor>;
-
-base::TimePoint read_clock() {
-    timespec time{};
-    ::clock_gettime(CLOCK_MONOTONIC, &time);
-    return base::TimePoint(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
-}
 
 struct Watch {
     Watch(Descriptor&& from, telemetry::Ledger& ledger)

@@ -15,18 +15,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/loop/clock.hpp"
+
 namespace grapevine::io {
 
 namespace {
 
 using telemetry::Kind;
 using telemetry::Life;
-
-base::TimePoint read_clock() {
-    timespec time{};
-    ::clock_gettime(CLOCK_MONOTONIC, &time);
-    return base::TimePoint(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
-}
 
 bool is_socket(int fd) {
     struct stat info{};

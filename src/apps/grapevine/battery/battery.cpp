@@ -43,7 +43,7 @@ std::uint64_t seed_of_faults(const TestSpec& test, std::uint64_t seed) {
 }
 
 // The finding of a test that was done while faults were at work, and what became of the cluster afterwards.
-Finding joined(Finding during, const chaos::Meanwhile& after) {
+Finding combined(Finding during, const chaos::Meanwhile& after) {
     if (after.verdict == chaos::Verdict::skipped) return skipped(after.why);
     if (after.verdict == chaos::Verdict::passed) return during;
     const bool is_sound = during.outcome != TestOutcome::failed;
@@ -94,7 +94,7 @@ TestResult run_test(const TestSpec& test, Ground& ground, Ground::State state) {
                                                  kFaultsMeanwhile, [&] { during = test.run(ground); });
         for (const chaos::Fault& fault : done.faults)
             result.faults.push_back(chaos::to_text(fault));
-        result.finding = joined(std::move(during), done);
+        result.finding = combined(std::move(during), done);
     }
     result.took = ground.cluster().now() - began;
     return result;
