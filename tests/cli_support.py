@@ -77,12 +77,12 @@ class Program:
         return self.proc.wait(seconds * SLOW)
 
 
-def wait_until(condition, seconds, what):
+def wait_until(condition, seconds, what, look_ms=20):
     deadline = time.monotonic() + seconds * SLOW
     pause = select.poll()  # Nothing registered: a bounded pause between two looks.
     while not condition():
         assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
-        pause.poll(20)
+        pause.poll(look_ms)
 
 
 def is_alive(pid):

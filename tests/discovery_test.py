@@ -14,6 +14,7 @@ import time
 
 import cli_support as cli
 import hosts_support as hosts
+from console_support import ask_node
 
 GROUP = ("224.0.0.251", 5353)
 OWN_ADDRESS = "10.1.200.200"
@@ -110,6 +111,22 @@ def nine_nodes_at_once_and_then_silence(home):
         assert len(heard) <= 60, f"{len(heard)} datagrams while nine nodes found each other"
         heard = wire.hear(5)
         assert len(heard) <= 12, f"{len(heard)} datagrams in 5 s of a mesh that is complete"
+
+
+def fifty_nodes_at_once_hold_five_to_seven_links(home):
+    """They join through a few, whose views are full. Nobody connects to all, and nobody stays with too few."""
+    with contextlib.ExitStack() as stack:
+        machines = [stack.enter_context(hosts.Host(home, f"h{n}", f"10.1.0.{n}")) for n in range(1, 11)]
+        folders = [home / f"node{n}" for n in range(50)]
+        programs = [stack.enter_context(machines[n % 10].start(*node("mesh1"), "--data-dir", folder))
+                    for n, folder in enumerate(folders)]
+        for program in programs:
+            program.line(60)
+
+        def has_links(folder):
+            rows = ask_node(folder, {"op": "ls"})["nodes"]
+            return len(rows) == 50 and all(5 <= len(row["neighbors"]) <= 7 for row in rows)
+        cli.wait_until(lambda: has_links(folders[0]), 180, "each node has five to seven links", look_ms=1000)
 
 
 def lies_cost_nothing(home):
@@ -307,6 +324,7 @@ def a_seed_by_its_id_and_the_dht(home):
 if __name__ == "__main__":
     hosts.enter_or_skip()
     hosts.ip("address", "add", OWN_ADDRESS + "/16", "dev", "net")
-    sys.exit(cli.main([two_nodes_with_one_mesh_name, nine_nodes_at_once_and_then_silence, lies_cost_nothing,
+    sys.exit(cli.main([two_nodes_with_one_mesh_name, nine_nodes_at_once_and_then_silence,
+                       fifty_nodes_at_once_hold_five_to_seven_links, lies_cost_nothing,
                        a_seed_by_name, a_seed_by_its_id_and_pkarr, a_seed_by_its_id_and_dns,
                        a_seed_by_its_id_and_the_dht]))

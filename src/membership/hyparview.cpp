@@ -30,6 +30,11 @@ void HyParView::join(const std::vector<EndpointId>& peers, TimePoint now, Effect
     }
 }
 
+void HyParView::ask_for_room(const EndpointId& peer, TimePoint now, Effects& out) {
+    if (peer != self_ && !is_active(peer) && add_request(peer, RequestKind::ask, now))
+        send(peer, wire::ForwardJoin{{self_, own_data_}, wire::Ttl{0}}, out);
+}
+
 void HyParView::on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now,
                            Effects& out) {
     if (from == self_) {
@@ -181,16 +186,20 @@ void HyParView::send(const EndpointId& to, wire::MembershipMessage message, Effe
     out.emplace_back(SendMembership{to, std::move(message)});
 }
 
-void HyParView::send_neighbor(const EndpointId& to, wire::Priority priority, RequestKind kind, TimePoint now,
-                              Effects& out) {
-    if (has_request(to)) return;
+bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint now) {
+    if (has_request(to)) return false;
     if (requests_.size() >= kRequestsMax) {
         ++counters_.refused_requests_full;
-        return;
+        return false;
     }
     const Duration hold = kind == RequestKind::answer ? config_.answer_hold : config_.neighbor_request_timeout;
     requests_.push_back({to, now + hold, kind});
-    send(to, wire::Neighbor{priority, own_data_}, out);
+    return true;
+}
+
+void HyParView::send_neighbor(const EndpointId& to, wire::Priority priority, RequestKind kind, TimePoint now,
+                              Effects& out) {
+    if (add_request(to, kind, now)) send(to, wire::Neighbor{priority, own_data_}, out);
 }
 
 void HyParView::send_disconnect(const EndpointId& to, Parting parting, TimePoint now, Effects& out) {

@@ -165,6 +165,9 @@ public:
     // Our own data changed: it rides on every later message. Neighbours learn it with the next Neighbor or Shuffle.
     void set_own_data(wire::PeerData data) { own_data_ = std::move(data); }
     void join(const std::vector<EndpointId>& peers, TimePoint now, Effects& out);
+    // Asks a peer to become a neighbour even if its view is at capacity, up to active_view_max. Nobody is evicted for
+    // it. On the wire it is a ForwardJoin that names this node and ends there: the peer's Neighbor counts as the answer.
+    void ask_for_room(const EndpointId& peer, TimePoint now, Effects& out);
     void on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now, Effects& out);
     // The connection closed or a dial failed.
     void on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out);
@@ -181,6 +184,8 @@ public:
     [[nodiscard]] bool is_active(const EndpointId& peer) const { return views_.is_active(peer); }
     // True while this topic has a use for a connection to the peer: it is active or asked to be.
     [[nodiscard]] bool wants(const EndpointId& peer) const;
+    // In the topic for walk_end_after: the joins of a common start are over.
+    [[nodiscard]] bool of_standing(TimePoint now) const;
     [[nodiscard]] std::size_t requests() const { return requests_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
@@ -213,6 +218,8 @@ private:
     void on(const EndpointId& from, const wire::Disconnect& message, TimePoint now, Effects& out);
 
     void send(const EndpointId& to, wire::MembershipMessage message, Effects& out);
+    // False: one is under way already, or too many are.
+    bool add_request(const EndpointId& to, RequestKind kind, TimePoint now);
     void send_neighbor(const EndpointId& to, wire::Priority priority, RequestKind kind, TimePoint now, Effects& out);
     void send_disconnect(const EndpointId& to, Parting parting, TimePoint now, Effects& out);
     void send_shuffle_reply(const EndpointId& to, std::size_t count, Effects& out);
@@ -237,7 +244,6 @@ private:
     void update_refill_timer(TimePoint now);
     void expire_requests(TimePoint now, Effects& out);
     void start_shuffle_timer(TimePoint now);
-    [[nodiscard]] bool of_standing(TimePoint now) const;
     [[nodiscard]] bool below_capacity() const;
     [[nodiscard]] bool has_request(const EndpointId& peer) const;
     std::optional<RequestKind> take_request(const EndpointId& peer);

@@ -81,6 +81,24 @@ TEST_F(HyParViewTest, AFormerNeighborThatDiedIsForgotten) {
     EXPECT_EQ(view_->counters().take_backs, 0U);
 }
 
+TEST_F(HyParViewTest, AskingForRoomEvictsNobodyOnEitherSide) {
+    make();
+    fill(5);
+    Effects asked;
+    view_->ask_for_room(peer(8), at(40s), asked);
+    ASSERT_EQ(sent<wire::ForwardJoin>(asked).size(), 1U);
+    const auto confirmed = sent<wire::Neighbor>(receive(8, wire::Neighbor{Priority::high, kNoAddress}, 40s));
+    ASSERT_EQ(confirmed.size(), 1U);
+    // The same from the other side, until the view is at its most.
+    for (const std::uint8_t asker : {std::uint8_t{9}, std::uint8_t{10}}) {
+        receive(asker, wire::ForwardJoin{{peer(asker), kNoAddress}, wire::Ttl{0}}, 41s);
+        receive(asker, confirmed[0].second, 41s);
+    }
+    EXPECT_TRUE(view_->is_active(peer(8)) && view_->is_active(peer(9)));
+    EXPECT_FALSE(view_->is_active(peer(10)));
+    EXPECT_EQ(view_->counters().evictions, 0U);
+}
+
 TEST_F(HyParViewTest, AnUnsettledVictimIsNotAskedBack) {
     make();
     fill(6);

@@ -36,6 +36,14 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
     return {};
 }
 
+void Gossip::ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
+                          GossipEffects& out) {
+    const auto it = topics_.find(topic);
+    if (it == topics_.end()) return;
+    it->second.ask_for_room(peer, now, effects_);
+    forward(topic, out);
+}
+
 void Gossip::leave(const base::TopicId& topic, base::TimePoint now, GossipEffects& out) {
     const auto it = topics_.find(topic);
     if (it == topics_.end()) return;

@@ -54,6 +54,9 @@ public:
     // Isolated. ErrorCode::exhausted beyond the limit of topics.
     base::Status subscribe(const base::TopicId& topic, const std::vector<base::EndpointId>& peers, base::TimePoint now,
                            GossipEffects& out);
+    // See membership::HyParView::ask_for_room; no effect when not in the topic.
+    void ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
+                      GossipEffects& out);
     // Says goodbye and forgets the topic; no effect when not in it.
     void leave(const base::TopicId& topic, base::TimePoint now, GossipEffects& out);
     // ErrorCode::not_found when not in the topic; otherwise as broadcast::Plumtree::broadcast.

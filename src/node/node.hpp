@@ -20,6 +20,9 @@
 //     kNeighborsWanted others are there. Passive views alone are thin where nodes restart often (they are filled once a
 //     minute), and a small mesh would then fall into parts that know of each other but have no link.
 //  7. A Join is always answered, also from a neighbour: it has restarted before it was missed, and knows nobody.
+//  8. HyParView leaves some nodes with few neighbours for good, because all whom they ask are full. Once the joins of
+//     its start are over, such a node asks members whose digests show room, one at a time and ever more rarely, until
+//     it has kNeighborsWanted. It does so when it wakes for its neighbours anyway.
 
 #include <functional>
 #include <memory>
@@ -52,6 +55,8 @@ inline constexpr std::size_t kKnownRelaysMax = 16;
 inline constexpr std::size_t kIntroducersMax = 2;
 inline constexpr std::size_t kWitnessesMax = 3;
 inline constexpr std::size_t kNeighborsWanted = 5;  // Rule 6: HyParView's active view of a mesh of a thousand.
+// Rule 8: between two requests. The first is the interval of digests, so that they show what the last request changed.
+inline constexpr base::Duration kTopUpMin = std::chrono::seconds(2), kTopUpMax = std::chrono::minutes(5);
 // Steps that one input may set off (work.hpp). What is more follows after a pause, so that nothing keeps the loop.
 inline constexpr std::size_t kWorkAtOnce = 4096;
 inline constexpr base::Duration kWorkPause = std::chrono::milliseconds(1);

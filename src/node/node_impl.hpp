@@ -136,6 +136,8 @@ public:
         Questions questions;
         RevocationLists lists;
         std::vector<Service*> services;
+        base::TimePoint top_up_at;  // Rule 8: not before.
+        base::Duration top_up_backoff = kTopUpMin;
         base::TokenBucket denials_told;
         std::map<base::EndpointId, Denial> denials;  // The last ones; at most kDenialsKept.
         base::TokenBucket refusals_told;
@@ -258,6 +260,10 @@ private:
     void on_removed(const directory::EntryRemoved& removed);
     void on_seed_doubted(const base::EndpointId& id);
     void replace_neighbor(const base::EndpointId& lost);
+    void top_up_neighbors();
+    // A random member that has an address, is no neighbour, and `fits`.
+    std::optional<wire::EndpointAddr> pick_member(
+        const std::function<bool(const base::EndpointId&, const wire::Digest&)>& fits);
     void note_live_seeds();
     void on_known(const base::EndpointId& id);
     void accuse(const base::EndpointId& peer, wire::AccusationReason reason);

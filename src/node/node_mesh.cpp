@@ -275,18 +275,43 @@ void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
     auto neighbors = mesh_neighbors();
     std::erase(neighbors, lost);
     if (left_ || neighbors.size() >= kNeighborsWanted) return;
-    std::vector<const directory::Entry*> candidates;
+    const auto via = pick_member([&](const base::EndpointId& id, const wire::Digest&) { return id != lost; });
+    if (via) subscribe(mesh_->topic, &*via, paths::AddressSource::directory);
+}
+
+// Rule 8.
+void Node::Impl::top_up_neighbors() {
+    const Topic* topic = now_ < mesh_->top_up_at ? nullptr : gossip_.find(mesh_->topic);
+    if (topic == nullptr || !topic->membership().of_standing(now_)) return;
+    const std::size_t neighbors = topic->membership().active().size();
+    if (neighbors == 0 || neighbors >= kNeighborsWanted) return;
+    mesh_->top_up_at = now_ + mesh_->top_up_backoff;
+    mesh_->top_up_backoff = std::min(mesh_->top_up_backoff * 2, kTopUpMax);
+    // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
+    // be out of reach.
+    const bool is_first = mesh_->top_up_backoff == kTopUpMin * 2;
+    for (std::size_t most = kNeighborsWanted - (is_first ? 1 : 0); most < membership::Config{}.active_view_max;
+         ++most) {
+        const auto member = pick_member([&](const base::EndpointId& id, const wire::Digest& digest) {
+            return digest.neighbors.size() <= most && !mesh_->directory.is_suspected(id);
+        });
+        if (!member) continue;
+        book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
+        return gossip_.ask_for_room(mesh_->topic, member->id, now_, work_.gossip);
+    }
+}
+
+std::optional<wire::EndpointAddr> Node::Impl::pick_member(
+    const std::function<bool(const base::EndpointId&, const wire::Digest&)>& fits) {
+    const auto neighbors = mesh_neighbors();
     std::vector<base::EndpointId> ids;
     for (const auto& [id, entry] : mesh_->directory.entries()) {
-        const bool taken = std::find(neighbors.begin(), neighbors.end(), id) != neighbors.end();
-        if (taken || id == self_ || id == lost || entry.digest.addrs.empty()) continue;
-        candidates.push_back(&entry);
-        ids.push_back(id);
+        const bool taken = id == self_ || std::find(neighbors.begin(), neighbors.end(), id) != neighbors.end();
+        if (!taken && !entry.digest.addrs.empty() && fits(id, entry.digest)) ids.push_back(id);
     }
-    if (ids.empty()) return;
-    const std::size_t chosen = rng_.index(ids.size());
-    const wire::EndpointAddr via{ids[chosen], candidates[chosen]->digest.addrs};
-    subscribe(mesh_->topic, &via, paths::AddressSource::directory);
+    if (ids.empty()) return std::nullopt;
+    const base::EndpointId& chosen = ids[rng_.index(ids.size())];
+    return wire::EndpointAddr{chosen, mesh_->directory.find(chosen)->digest.addrs};
 }
 
 // With the first neighbour, the seeds in the directory are live.
@@ -321,6 +346,8 @@ bool Node::Impl::is_mesh_neighbor(const base::EndpointId& peer) const {
 
 void Node::Impl::update_neighbors() {
     if (left_) return;
+    mesh_->top_up_at = now_ + kTopUpMin;  // HyParView's own repair comes first.
+    mesh_->top_up_backoff = kTopUpMin;
     auto neighbors = mesh_neighbors();
     if (neighbors.size() > wire::kDigestNeighborsMax) neighbors.resize(wire::kDigestNeighborsMax);
     mesh_->directory.set_neighbors(std::move(neighbors), now_, work_.directory);
@@ -363,6 +390,7 @@ void Node::Impl::mesh_deadline() {
     mesh_->remembered.on_deadline(now_, tries);
     for (const auto& attempt : tries)
         subscribe(mesh_->topic, &attempt.peer, paths::AddressSource::remembered);
+    top_up_neighbors();
 }
 
 }  // namespace grapevine::node

@@ -22,6 +22,11 @@ void Topic::join(const std::vector<base::EndpointId>& peers, base::TimePoint now
     route_membership(now, out);
 }
 
+void Topic::ask_for_room(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out) {
+    membership_.ask_for_room(peer, now, membership_effects_);
+    route_membership(now, out);
+}
+
 base::Result<broadcast::Receipt> Topic::broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
                                                   TopicEffects& out) {
     auto receipt = broadcast_.broadcast(std::move(content), scope, now, broadcast_effects_);

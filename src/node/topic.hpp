@@ -42,6 +42,7 @@ public:
 
     void set_own_data(wire::PeerData data) { membership_.set_own_data(std::move(data)); }
     void join(const std::vector<base::EndpointId>& peers, base::TimePoint now, TopicEffects& out);
+    void ask_for_room(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
     // See broadcast::Plumtree::broadcast.
     base::Result<broadcast::Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
                                                TopicEffects& out);

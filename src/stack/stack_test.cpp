@@ -56,6 +56,21 @@ TEST(Stack, NineNodesConvergeWithinAQuarterSecond) {
     EXPECT_LE(cluster.now() - began, 250ms);
 }
 
+// Rule 8 of node.hpp.
+TEST(Stack, EveryNodeGetsFiveNeighborsAndThenKeepsThem) {
+    TestCluster cluster(2);
+    add_mesh(cluster, "mesh1", 25);
+    cluster.run_for(50s);
+    std::vector<std::size_t> changes;
+    for (const std::size_t node : range(0, 25)) {
+        EXPECT_GE(cluster.stack(node).neighbors(cluster.now()).size(), 5U) << node;
+        changes.push_back(events_of<node::MeshNeighborChanged>(cluster.member(node)).size());
+    }
+    cluster.run_for(30s);
+    for (const std::size_t node : range(0, 25))
+        EXPECT_EQ(events_of<node::MeshNeighborChanged>(cluster.member(node)).size(), changes[node]) << node;
+}
+
 TEST(Stack, TwoMeshesStayApart) {
     TestCluster cluster(3);
     add_mesh(cluster, "mesh1", 5);
@@ -115,7 +130,7 @@ TEST(Stack, ADeafNodeIsBuriedWhoeverGivesUpFirst) {
     for (std::uint64_t seed = 1; seed <= 12; ++seed) {
         TestCluster cluster(seed);
         add_mesh(cluster, "mesh1", 4);
-        (void)cluster.run_until([] { return false; }, 5s + static_cast<int>(seed) * 370ms);
+        cluster.run_for(5s + static_cast<int>(seed) * 370ms);
         cluster.deaf.insert(3);
         EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 3)); }, 15s)) << "seed " << seed;
     }
