@@ -17,6 +17,17 @@ def start(home, *words, **more):
     return cli.Program(home, "node", "--mesh", "m1", "--type", "broker", "--bind", "127.0.0.1:0", *words, **more)
 
 
+def a_link_of_another_user_is_not_followed(home):
+    """The registry may be in /tmp, where anybody can plant one. Only root can give a link away, as this test does."""
+    if os.geteuid() != 0:
+        return
+    (home / "own").mkdir(0o700)
+    (home / "grapevine").symlink_to(home / "own")
+    os.lchown(home / "grapevine", 65534, 65534)
+    code, _, err = cli.run(home, "ls")
+    assert code != 0 and "belongs to another user" in err, (code, err)
+
+
 def ready_then_leaves(home):
     with start(home, "--data-dir", home / "d") as node:
         ready = json.loads(node.line())
@@ -152,4 +163,4 @@ def ls_shows_how_a_node_says_it_is(home):
 if __name__ == "__main__":
     sys.exit(cli.main([ready_then_leaves, identity_survives, second_node_is_refused, default_directories_are_numbered,
                        port_in_use, bad_data_directories, full_disk, two_nodes_see_and_ping,
-                       ls_shows_how_a_node_says_it_is]))
+                       ls_shows_how_a_node_says_it_is, a_link_of_another_user_is_not_followed]))

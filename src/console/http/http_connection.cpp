@@ -69,6 +69,14 @@ void Connection::read_header() {
 // Nothing of the body has been looked at yet.
 std::optional<HttpResponse> Connection::refuse_header() {
     const auto& header = parser_->get();
+    // A proxy in front could read such a request otherwise than we do (RFC 9112, sections 3.2 and 6.3).
+    const std::size_t codings = header.count(http::field::transfer_encoding);
+    const bool is_framed = codings == 0 || (codings == 1 && parser_->chunked() &&
+                                            media_type(header[http::field::transfer_encoding]) == "chunked");
+    if (!is_framed || header.count(http::field::host) > 1) {
+        ++server_->counters_.malformed;
+        return http_error(400, is_framed ? "Host: is given twice" : "Transfer-Encoding: only chunked is understood");
+    }
     if (!server_->policy_.gate && server_->address_.is_loopback() && !is_local_host(header[http::field::host])) {
         ++server_->counters_.host_refused;
         return http_error(403, "only localhost and addresses are served here");

@@ -110,6 +110,19 @@ TEST_F(HttpServerTest, AnswersWhatItCannotServe) {
     EXPECT_EQ(counters_.host_refused, 1U);
 }
 
+TEST_F(HttpServerTest, RefusesWhatCouldBeReadInTwoWays) {
+    run(small_limits(), [&] {
+        for (const char* field : {"Transfer-Encoding: other", "Transfer-Encoding: gzip, chunked", "Host: localhost"}) {
+            Client client(address_);
+            const std::string head = std::string("POST /echo HTTP/1.1\r\nHost: localhost\r\n") + field + "\r\n\r\n";
+            EXPECT_TRUE(starts(client.ask(head + "GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n"), "HTTP/1.1 400"))
+                << field;
+        }
+    });
+    EXPECT_EQ(counters_.malformed, 3U);
+    EXPECT_EQ(counters_.unknown_route, 0U) << "what followed was taken for a request";
+}
+
 TEST_F(HttpServerTest, RefusesWhatIsTooLarge) {
     run(small_limits(), [&] {
         Client said(address_);

@@ -130,6 +130,9 @@ base::Result<std::string> read_file(std::string_view what, const std::filesystem
 base::Status write_file_atomically(std::string_view what, const std::filesystem::path& path, std::string_view content,
                                    mode_t mode, Durability durability) {
     const std::string subject = file_subject(what, path);
+    std::error_code ignored;
+    if (std::filesystem::is_other(path, ignored))  // Or root would replace /dev/null.
+        return refuse(subject, "is a device, a pipe or a socket, and is not replaced", base::ErrorCode::invalid);
     std::string temporary = path.native() + ".XXXXXX";
     const Fd fd(::mkostemp(temporary.data(), O_CLOEXEC));
     if (!fd.valid()) return tl::unexpected(system_error(subject, "cannot be created", errno));
@@ -154,10 +157,14 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
     }
     if (::mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST)
         return tl::unexpected(system_error(subject, "cannot be created", errno));
-    struct stat info{};
-    if (::stat(path.c_str(), &info) != 0) return tl::unexpected(system_error(subject, "cannot be examined", errno));
+    struct stat name{}, info{};
+    if (::lstat(path.c_str(), &name) != 0 || ::stat(path.c_str(), &info) != 0)
+        return tl::unexpected(system_error(subject, "cannot be examined", errno));
     if (!S_ISDIR(info.st_mode)) return refuse(subject, "is not a directory", base::ErrorCode::invalid);
-    if (info.st_uid != ::geteuid()) return refuse(subject, "belongs to another user", base::ErrorCode::denied);
+    // In /tmp anybody can plant a link to a directory of ours. Links of root are followed: systemd makes such.
+    const bool is_planted = name.st_uid != ::geteuid() && name.st_uid != 0;
+    if (is_planted || info.st_uid != ::geteuid())
+        return refuse(subject, "belongs to another user", base::ErrorCode::denied);
     if ((info.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return refuse(subject, "can be written by others, its mode must be 0700", base::ErrorCode::denied);
     if (::access(path.c_str(), W_OK | X_OK) != 0)
