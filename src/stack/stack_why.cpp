@@ -190,6 +190,13 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     if (why.guess && why.guess->state == paths::GuessState::hopeless) return {ObstacleKind::random_ports, {}};
     if (why.guess && why.guess->state == paths::GuessState::running) return {ObstacleKind::guessing, {}};
     if (why.guess && why.guess->state == paths::GuessState::missed) return {ObstacleKind::not_guessed, {}};
+    // Where UDP was blocked later, peers have seen this node before. Then no neighbour is direct any more.
+    const auto neighbors = node_.mesh_neighbors();
+    const bool are_all_relayed = neighbors.size() > 1 && std::ranges::all_of(neighbors, [&](const auto& neighbor) {
+                                     const auto way = peer_paths_.active(neighbor);
+                                     return way && paths::is_relayed(*way);
+                                 });
+    if (are_all_relayed) return {ObstacleKind::no_udp, {}};
     Obstacle closed{ObstacleKind::closed, {}};
     for (const WhyPath& path : why.paths)
         if (path.row.asked_at && !path.row.answered_at && !path.is_predicted) closed.tried.push_back(path.way);

@@ -194,7 +194,7 @@ std::optional<HttpResponse> Guard::check_change(const HttpRequest& request, base
     }
     if (request.origin.empty()) {
         ++counters_.origin;
-        return http_error(403, "origin: is required of a request that changes something");
+        return http_error(403, "origin: is required of a request that changes something; send the URL of the console");
     }
     if (!same_secret(token_, bearer_of(request.authorization))) return refuse_token();
     if (access_ == Access::read_only && request.path != kSessionPath) {

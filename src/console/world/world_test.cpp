@@ -216,6 +216,21 @@ TEST_F(WorldTest, RemembersWhatNodesSaidOfTheirLoad) {
     EXPECT_EQ(points, World::kLoadsMax);
 }
 
+// Rule 1. Those on the small side of a partition still have each other.
+TEST_F(WorldTest, WhomMostHaveBuriedIsSuspected) {
+    for (std::uint32_t node = 1; node <= 5; ++node)
+        view(node, {row_of(1), row_of(2), row_of(3), row_of(4), row_of(5)});
+    for (std::uint32_t many = 1; many <= 3; ++many)
+        for (std::uint32_t few = 4; few <= 5; ++few) {
+            world_.on_event(id_of(many), {Kind::died, id_of(few), "", {id_of(1)}, ""}, at_);
+            world_.on_event(id_of(few), {Kind::died, id_of(many), "", {id_of(4)}, ""}, at_);
+        }
+    EXPECT_EQ(state(1), NodeState::member);
+    EXPECT_EQ(state(4), NodeState::suspected);
+    world_.on_event(id_of(1), {Kind::joined, id_of(4), "", {}, ""}, at_);
+    EXPECT_EQ(state(4), NodeState::member);
+}
+
 TEST_F(WorldTest, OnlyALastingDisagreementIsASplit) {
     view(1, {row_of(1), row_of(2)});
     view(2, {row_of(2)});

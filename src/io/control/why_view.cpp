@@ -60,12 +60,19 @@ std::string_view source_of(paths::AddressSource source) {
 }
 
 // How a former member went.
+// A node that has lost everybody cannot tell their death from a failure of its own network.
+std::string doubt_of(const Host& host, const stack::HistoryEvent& end) {
+    const bool is_certain = end.kind == stack::HistoryKind::left || end.kind == stack::HistoryKind::expelled;
+    if (is_certain || !host.stack().node().mesh_neighbors().empty()) return {};
+    return " (this node has no neighbour left, so it may be cut off itself: see grapevine netcheck)";
+}
+
 std::string ending_of(const Host& host, const stack::Why& why) {
     const stack::HistoryEvent* event = why.history ? stack::last_end(*why.history) : nullptr;
     if (event == nullptr) return "a member once";
     std::string out = event->text;
     if (!event->who.empty()) out += "; accused by " + list_of(host, event->who);
-    return out + ", " + seconds_text(host.now() - event->last) + " ago";
+    return out + ", " + seconds_text(host.now() - event->last) + " ago" + doubt_of(host, *event);
 }
 
 // The same for whoever sent a message there, in fewer words.
@@ -77,9 +84,11 @@ std::string shorter_ending_of(const Host& host, const stack::Why& why) {
     const std::string who = is_any ? "the last one, " + base::printable(why.name) + ',' : "it";
     switch (event->kind) {
         case stack::HistoryKind::left: return who + " left" + ago;
-        case stack::HistoryKind::died: return who + " died" + ago;
+        case stack::HistoryKind::died: return who + " died" + ago + doubt_of(host, *event);
         case stack::HistoryKind::expelled: return who + " was put out of the mesh" + ago;
-        default: return who + " was forgotten" + ago + ", since nothing was heard of it for too long";
+        default:
+            return who + " was forgotten" + ago + ", since nothing was heard of it for too long" +
+                   doubt_of(host, *event);
     }
 }
 

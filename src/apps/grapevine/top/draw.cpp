@@ -176,8 +176,9 @@ std::vector<TopLine> mesh_lines(const TopPicture& picture, std::size_t columns) 
               look},
              {row.known || row.over ? counted(row.members, "member", "members") : "members not known", Look::plain},
              {row.suspected == 0 ? "" : std::to_string(row.suspected) + " suspected", Look::warn},
-             {since_of(row.since_unix_ms, picture.at()), Look::dim, 1},
-             {lasting_of(row.since_unix_ms, picture.at()), Look::dim, 2}},
+             // Of a whole mesh, only the time is known at which this began to look.
+             {row.known && !row.split ? "" : since_of(row.since_unix_ms, picture.at()), Look::dim, 1},
+             {row.known && !row.split ? "" : lasting_of(row.since_unix_ms, picture.at()), Look::dim, 2}},
             columns));
     }
     return out;

@@ -87,8 +87,8 @@ protected:
 TEST_F(TopDrawTest, At80x24) {
     EXPECT_EQ(screen(80, 24), R"(
 grapevine top  fabric default  22:15:38  CRITICAL  5 alerts
-mesh  mesh2  whole  3 members  1 suspected  since 22:13:20  (2 min)
-mesh  mesh1  whole  3 members  since 22:13:20  (2 min)
+mesh  mesh2  whole  3 members  1 suspected
+mesh  mesh1  whole  3 members
  ? source supervisor is down  control socket '/run/up/up.sock':~  since 22:13:33
 !! critical  mesh1.compute.0369d0 died; accused by 1  since 22:13:30  (2 min)
  ! warning  mesh2.compute.07f6e5 is suspected by 1  since 22:13:33  (2 min)
@@ -116,8 +116,8 @@ q quit  ? help  / filter  s sort  m mesh  Enter details  t timeline  p pause
 TEST_F(TopDrawTest, At120x40) {
     EXPECT_EQ(screen(120, 40), R"(
 grapevine top  fabric default  22:15:38  CRITICAL  5 alerts
-mesh  mesh2  whole  3 members  1 suspected  since 22:13:20  (2 min)
-mesh  mesh1  whole  3 members  since 22:13:20  (2 min)
+mesh  mesh2  whole  3 members  1 suspected
+mesh  mesh1  whole  3 members
  ? source supervisor is down  control socket '/run/up/up.sock': gone  since 22:13:33  (2 min)
 !! critical  mesh1.compute.0369d0 died; accused by 1  since 22:13:30  (2 min)
  ! warning  mesh2.compute.07f6e5 is suspected by 1  since 22:13:33  (2 min)

@@ -84,13 +84,16 @@ bool has(const Shape& shape, Cells cells) {
 
 // Of two words, the directory's and the supervisor's, both; where only one has room, what is wrong.
 TopSpan state_cell(const TopNode& node, const Shape& shape) {
-    const std::string_view word = has(shape, Cells::process) ? name(node.row.state) : name(node.trouble);
+    // Of a node that was killed before this began to look, only its supervisor tells.
+    const bool is_unheard = node.row.state == console::NodeState::unknown && console::is_down(node.row);
+    const console::NodeState state = is_unheard ? console::NodeState::dead : node.row.state;
+    const std::string_view word = has(shape, Cells::process) ? name(state) : name(node.trouble);
     const bool is_own = node.trouble == Trouble::dead || node.trouble == Trouble::suspected ||
                         node.trouble == Trouble::left || node.trouble == Trouble::unknown ||
                         !has(shape, Cells::process) || node.row.state == console::NodeState::unknown;
-    const Look look = node.row.state == console::NodeState::unknown ? Look::unknown
-                      : is_own                                      ? look_of(node.trouble)
-                                                                    : Look::good;
+    const Look look = state == console::NodeState::unknown ? Look::unknown
+                      : is_own                             ? look_of(node.trouble)
+                                                           : Look::good;
     return {std::string(word), look};
 }
 
