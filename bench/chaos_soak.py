@@ -67,7 +67,7 @@ def main():
     options = parser.parse_args()
     report = figures.Figures('chaos_soak', options)
     seconds = round(options.minutes * 60)
-    with Demo(options.bin_dir) as demo:
+    with Demo(options.bin_dir, '--console', '127.0.0.1:0') as demo:
         tracks = [track_of(demo, 'mesh1', 'gateway'), track_of(demo, 'mesh2', 'broker')]
         ways = [one['name'] for one in demo.json_lines('chaos', 'ls') if not one['name'].startswith('relay-')]
         browser = watch_console(demo, seconds)

@@ -15,6 +15,13 @@ import figures
 from demo import Demo
 
 
+def up_options(name):
+    """Nodes compare their clocks only while they record traces, which the console collects."""
+    if name == 'clock-skew':
+        return '--console', '127.0.0.1:0'
+    return ('--no-console', '--relays') if name.startswith('relay-') else ('--no-console',)
+
+
 def work(options, words, jobs, log):
     """Does trials on one cluster until none is left."""
     with Demo(options.bin_dir, *words) as demo:
@@ -66,15 +73,15 @@ def main():
     parser.add_argument('--log', type=Path, default=Path('chaos-table.jsonl'),
                         help='gets each result; a run that was interrupted goes on from there')
     options = parser.parse_args()
-    with Demo(options.bin_dir) as demo:
+    with Demo(options.bin_dir, '--no-console') as demo:
         primitives = [one for one in demo.json_lines('chaos', 'ls')
                       if not options.primitives or one['name'] in options.primitives.split(',')]
     done = [one['job'] for one in read_log(options.log)]
     counts = ((False, options.runs), (True, options.runs if options.controls is None else options.controls))
     jobs = [[one['name'], seed + 1, control] for control, count in counts for seed in range(count) for one in primitives]
     jobs = [job for job in jobs if job not in done]
-    run(options, [], [job for job in jobs if not job[0].startswith('relay-')])
-    run(options, ['--relays'], [job for job in jobs if job[0].startswith('relay-')])
+    for words in sorted({up_options(job[0]) for job in jobs}):
+        run(options, words, [job for job in jobs if up_options(job[0]) == words])
 
     results = read_log(options.log)
     head = ['way', 'passed', 'noticed, p50', 'p99', 'limit', 'well again, p50', 'p99', 'limit', 'control silent']

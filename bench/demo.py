@@ -10,13 +10,13 @@ from meshes import die_with_parent
 
 
 class Demo:
-    """Two meshes of nine nodes with their console, converged. `state` is what `up --json` printed then."""
+    """Two meshes of nine nodes, converged. `state` is what `up --json` printed then."""
 
     def __init__(self, bin_dir, *words):
         self.program = str(bin_dir / 'grapevine')
         self.home = tempfile.mkdtemp(prefix='gv-')
         self.environment = dict(os.environ, HOME=self.home, XDG_RUNTIME_DIR=self.home)
-        self.up = self.start('up', '--allow-faults', '--json', '--console', '127.0.0.1:0', *words)
+        self.up = self.start('up', '--allow-faults', '--json', *words)
         self.state = json.loads(self.up.stdout.readline())
         # It prints a line each time that the meshes converge again.
         self.reader = subprocess.Popen(['cat'], stdin=self.up.stdout, stdout=subprocess.DEVNULL)

@@ -42,7 +42,7 @@ foreach(source IN LISTS scripts)
         ENVIRONMENT "${GRAPEVINE_TEST_ENVIRONMENT};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 # Those that take a minute or more begin first, so that none of them is left alone at the end.
-foreach(name IN ITEMS console_pages faults nat_mesh console_churn console ledger supervisor chaos)
+foreach(name IN ITEMS console_pages faults nat_mesh console_churn console ledger supervisor chaos chaos_kernel discovery)
     set_tests_properties(tests_${name} PROPERTIES COST 100)
 endforeach()
 # They measure.

@@ -2,10 +2,12 @@
 """`grapevine chaos` on real nodes: who notices, what it says when nothing can be done, and that nothing stays hurt."""
 
 import json
+import os
 import signal
 import sys
 
 import cli_support as cli
+from console_support import ask_node, converged
 from supervisor_test import Up
 
 NODES = "broker=3,gateway=1"
@@ -14,13 +16,18 @@ NODES = "broker=3,gateway=1"
 class Hurt(Up):
     """A mesh of four that allows faults."""
 
-    def __init__(self, home, *words):
-        super().__init__(home, "--allow-faults", *words, per_mesh=NODES)
+    def __init__(self, home, *words, per_mesh=NODES):
+        super().__init__(home, "--allow-faults", *words, per_mesh=per_mesh)
 
     def chaos(self, *words, code=0):
         got, out, err = cli.run(self.home, "chaos", *words, "--json", "--up", self.run_dir, seconds=240)
         assert got == code, (words, got, out, err)
         return json.loads(out) if out else err
+
+
+def relays_of(node):
+    rows = ask_node(node["data_dir"], {"op": "ls"})["nodes"]
+    return sum("://" in addr for row in rows if row["id"] == node["id"] for addr in row["addrs"])
 
 
 def survivors_notice(home):
@@ -34,6 +41,28 @@ def survivors_notice(home):
             assert all(one["after_ms"] is not None for one in result["noticed"]), result
             assert result["healed_after_ms"] is not None, result
         assert len(up.ready("mesh1", "broker")) == 3
+
+
+def clients_leave_a_relay_that_fails(home):
+    with Hurt(home, "--relays", per_mesh="broker=2,gateway=2") as up:
+        for primitive in ("relay-killed", "relay-drops"):
+            cli.wait_until(lambda: all(relays_of(node) == 2 for node in up.ready("mesh1", "broker")), 60, "two relays each")
+            result = up.chaos("run", primitive)
+            assert result["verdict"] == "passed" and len(result["noticed"]) == 2, result
+
+
+def the_console_neither_fails_a_trial_nor_is_misled(home):
+    """Its node compares no clocks. And a node that has lost its entry among the running ones to a full disk still runs."""
+    with cli.Program(home, "up", "--json", "--meshes", "1", "--per-mesh", NODES, "--allow-faults") as up:
+        state, console = converged(up)
+        cli.wait_until(lambda: (console.own() or {}).get("state") == "member", 30, "its own node")
+        code, out, err = cli.run(home, "chaos", "run", "clock-skew", seconds=120)
+        assert code == 0, (out, err)
+        victim = state["nodes"][0]
+        with cli.Program(home, "chaos", "run", "disk-full", victim["name"], "--events") as command:
+            command.event("noticed", 120)
+            assert console.nodes()[victim["id"]]["process"] == "ready"
+        assert up.end() == 0
 
 
 def events_come_as_they_happen(home):
@@ -64,6 +93,8 @@ def what_cannot_be_done_is_said_in_a_line(home):
                                   (("run", "kill-node", "mesh1.broker.000000"), 3, "mesh1.broker.000000"),
                                   (("run", "partition-pair", name), 2, "partition-pair"),
                                   (("run", "clock-skew"), 3, "record traces"),
+                                  (("soak", "--report", home / "none" / "x"), 2, "its folder is not there"),
+                                  (("soak", "--spare", "nobody"), 4, "--spare: no node 'nobody'"),
                                   (("soak", "--while", "delivery=many"), 2, "delivery=N/s")):
             got, out, err = cli.run(home, "chaos", *words, "--up", up.run_dir)
             assert got == code and part in out + err, (words, got, out, err)
@@ -89,6 +120,20 @@ def a_command_that_is_killed_leaves_nothing_behind(home):
         up.until_seen_by(gateway, [node["name"] for node in up.first])
 
 
+def what_ends_meanwhile_fails_the_trial(home):
+    with Hurt(home) as up:
+        victim = up.ready("mesh1", "broker")[0]
+        with cli.Program(home, "chaos", "run", "kill-node", victim["name"], "--control", "--events") as command:
+            command.event("applied", 60)
+            os.kill(victim["pid"], signal.SIGKILL)
+            assert command.event("judged", 60)["why"] == victim["name"] + " ran before, and does not any more"
+        with cli.Program(home, "chaos", "soak", "--for", "1h", "--primitives", "wedge-node", "--events") as command:
+            command.event("applied", 60)
+            up.program.end(signal.SIGKILL)
+            assert command.event("judged", 60)["why"] == "no node runs any more"
+            assert command.proc.wait(30) == 1
+
+
 def one_fault_does_not_end_another(home):
     with Hurt(home) as up:
         words = "--at-once", "2", "--primitives", "kill-node,restart-node", "--for", "1s", "--seed", "3"
@@ -106,6 +151,7 @@ def a_soak_is_done_again_by_its_report(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([survivors_notice, events_come_as_they_happen, nobody_notices_what_was_not_done, what_cannot_be_done_is_said_in_a_line,
+    sys.exit(cli.main([survivors_notice, clients_leave_a_relay_that_fails, the_console_neither_fails_a_trial_nor_is_misled,
+                       events_come_as_they_happen, nobody_notices_what_was_not_done, what_cannot_be_done_is_said_in_a_line,
                        nodes_that_do_not_allow_it_are_left_alone, a_command_that_is_killed_leaves_nothing_behind,
-                       one_fault_does_not_end_another, a_soak_is_done_again_by_its_report]))
+                       what_ends_meanwhile_fails_the_trial, one_fault_does_not_end_another, a_soak_is_done_again_by_its_report]))

@@ -28,6 +28,7 @@ struct Node {
     std::string name, mesh, type;
     bool is_running = false;  // And not stopped.
     bool accepts_faults = true;
+    std::uint64_t process = 0;  // Another one after each start, in a world where something restarts nodes unasked.
     friend bool operator==(const Node&, const Node&) = default;
 };
 

@@ -49,7 +49,8 @@ Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faul
     PlanOptions options;
     options.seed = seed;
     options.at_once = faults;
-    Plan plan(options, cluster.nodes(), cluster.relays());
+    const std::vector<Node> before = cluster.nodes();
+    Plan plan(options, before, cluster.relays());
     Revert revert(cluster);
     base::Status applied = base::fail("no mesh has nodes enough that allow faults");
     for (std::size_t i = 0; i < kStepsRefused && !applied; ++i) {
@@ -69,6 +70,7 @@ Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faul
     const auto reverted = revert.now();
     const base::TimePoint since = cluster.now();
     done.why = wrong_after(cluster, limit);
+    if (done.why.empty()) done.why = crashed_since(cluster, before, done.faults);
     if (!reverted && !done.why.empty()) done.why = reverted.error().message + "; " + done.why;
     done.verdict = done.why.empty() ? Verdict::passed : Verdict::not_healed;
     if (done.why.empty()) done.healed_after = cluster.now() - since;

@@ -29,9 +29,7 @@ Plan::Plan(PlanOptions options, std::vector<Node> nodes, std::vector<std::string
     : options_(std::move(options)), rng_(options_.seed), nodes_(std::move(nodes)), relays_(std::move(relays)) {
     if (options_.primitives.empty()) options_.primitives = all_of_them();
     options_.at_once = std::clamp<std::size_t>(options_.at_once, 1, kAtOnceMax);
-    std::erase_if(nodes_, [&](const Node& node) {
-        return !node.is_running || !node.accepts_faults || std::ranges::count(options_.spared, node.name) > 0;
-    });
+    std::erase_if(nodes_, [](const Node& node) { return !node.is_running || !node.accepts_faults; });
     std::sort(nodes_.begin(), nodes_.end(), [](const Node& a, const Node& b) { return a.name < b.name; });
     std::sort(relays_.begin(), relays_.end());
 }
@@ -52,7 +50,9 @@ std::vector<std::string> Plan::draw(const Fault& fault, const std::vector<std::s
     std::vector<std::vector<std::string>> fit;
     for (auto& [mesh, names] : groups) {
         std::erase_if(names, is_taken);
-        if (names.size() >= wanted + rest) fit.push_back(std::move(names));
+        if (names.size() < wanted + rest) continue;
+        std::erase_if(names, [&](const std::string& name) { return std::ranges::count(options_.spared, name) > 0; });
+        if (names.size() >= wanted) fit.push_back(std::move(names));
     }
     if (fit.empty()) return {};
     std::vector<std::string> names = std::move(fit[rng_.index(fit.size())]);

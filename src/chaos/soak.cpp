@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+
+#include "chaos/truth.hpp"
 
 namespace grapevine::chaos {
 
@@ -22,14 +25,18 @@ public:
     [[nodiscard]] const SoakReport& report() const { return report_; }
     [[nodiscard]] base::Duration age() const { return cluster_.now() - began_; }
     [[nodiscard]] bool is_cancelled() const {
-        return report_.steps.size() >= kStepsMax || (options_.is_cancelled && options_.is_cancelled());
+        return is_deserted_ || report_.steps.size() >= kStepsMax || (options_.is_cancelled && options_.is_cancelled());
     }
 
     void perform(Step step) {
+        const std::vector<Node> before = cluster_.nodes();
         cluster_.wait(step.pause);
         StepResult done;
         done.at = age();
-        done.result = run_trial(cluster_, step.faults, options_.trial);
+        done.result.verdict = Verdict::not_healed;
+        done.result.why = crashed_since(cluster_, before, {});  // In the pause.
+        if (done.result.why.empty()) done.result = run_trial(cluster_, step.faults, options_.trial);
+        is_deserted_ = std::ranges::none_of(cluster_.nodes(), &Node::is_running);
         done.step = std::move(step);
         sample();
         if (options_.on_step) options_.on_step(done);
@@ -50,19 +57,26 @@ private:
     const SoakOptions& options_;
     base::TimePoint began_;
     SoakReport report_;
+    bool is_deserted_ = false;  // No node is left.
 };
 
-// Who takes whose place.
-std::map<std::string, std::string> successors(const std::vector<Node>& earlier, const std::vector<Node>& now) {
-    std::map<std::pair<std::string, std::string>, std::vector<std::string>> places;
-    for (const Node& node : now)
-        places[{node.mesh, node.type}].push_back(node.name);
-    std::map<std::pair<std::string, std::string>, std::size_t> used;
+// Who takes whose place, of nodes and of relays. Who is still there keeps its own.
+std::map<std::string, std::string> successors(const SoakReport& earlier, const SoakReport& now) {
+    using Places = std::map<std::string, std::set<std::string>>;  // Names by mesh and type.
+    const auto places_of = [](const SoakReport& report) {
+        Places places{{"", {report.relays.begin(), report.relays.end()}}};
+        for (const Node& node : report.nodes)
+            places[node.mesh + '.' + node.type].insert(node.name);
+        return places;
+    };
+    Places present = places_of(now);
     std::map<std::string, std::string> names;
-    for (const Node& node : earlier) {
-        const auto& place = places[{node.mesh, node.type}];
-        const std::size_t index = used[{node.mesh, node.type}]++;
-        if (index < place.size()) names[node.name] = place[index];
+    for (const auto& [place, former] : places_of(earlier)) {
+        std::vector<std::string> gone, fresh;
+        std::ranges::set_difference(former, present[place], std::back_inserter(gone));
+        std::ranges::set_difference(present[place], former, std::back_inserter(fresh));
+        for (std::size_t i = 0; i < std::min(gone.size(), fresh.size()); ++i)
+            names[gone[i]] = fresh[i];
     }
     return names;
 }
@@ -88,7 +102,7 @@ SoakReport run_soak(Cluster& cluster, const PlanOptions& planned, base::Duration
 
 SoakReport replay(Cluster& cluster, const SoakReport& earlier, const SoakOptions& options) {
     Soak soak(cluster, earlier.plan, options);
-    const auto names = successors(earlier.nodes, soak.report().nodes);
+    const auto names = successors(earlier, soak.report());
     for (const StepResult& done : earlier.steps) {
         if (soak.is_cancelled()) break;
         Step step = done.step;

@@ -115,6 +115,18 @@ TEST(Soak, NothingButSkippedStepsIsNoSuccess) {
     EXPECT_FALSE(report.passed());
 }
 
+TEST(Soak, AReplayHitsTheSameNodeWhileItIsThere) {
+    IdealCluster cluster;
+    SoakReport earlier;
+    earlier.nodes = {cluster.truth[1]};  // The broker whose name comes before its own has joined since.
+    earlier.relays = {"https://former/"};
+    for (const char* fault : {"kill-node mesh1.broker.aa0002", "relay-killed https://former/"})
+        earlier.steps.push_back({{}, {{}, {*parse_fault(fault)}}, {}});
+    const SoakReport again = replay(cluster, earlier);
+    EXPECT_EQ(to_text(again.steps.at(0).step.faults[0]), "kill-node mesh1.broker.aa0002");
+    EXPECT_EQ(to_text(again.steps.at(1).step.faults[0]), "relay-killed https://relay0/");
+}
+
 TEST(Soak, OneFlakeIsTooMany) {
     IdealCluster cluster;
     const base::TimePoint began = cluster.now();

@@ -42,6 +42,8 @@ public:
         if (!wrong.empty())
             return end(Verdict::not_healed, "the cluster is not well before anything was done: " + wrong);
         prepare();
+        if (detectors_.empty() && spec(faults_.front().primitive).evidence == Evidence::clock)
+            return end(Verdict::skipped, "nodes compare clocks only while they record traces, as with a console");
         if (detectors_.empty()) return end(Verdict::skipped, "nobody is there who could notice it");
         Revert revert(cluster_);
         if (options_.deed == Deed::apply)
@@ -291,18 +293,22 @@ void Trial::heal(Revert& revert) {
             if (!undone) return undone.error().message;
             observer_.on_reverted();
         }
-        const std::string issue = lasting_issue();
-        return issue.empty() ? wrong_in(cluster_, nearby_) : issue;
+        std::string wrong = crashed_since(cluster_, nodes_, faults_);
+        if (wrong.empty()) wrong = lasting_issue();
+        return wrong.empty() ? wrong_in(cluster_, nearby_) : wrong;
     };
     const base::TimePoint reverted = cluster_.now();
     std::string wrong = look_again();
-    while (!wrong.empty() && cluster_.now() - reverted <= limit) {
+    while (!wrong.empty() && cluster_.now() - reverted <= limit && !running(cluster_.nodes()).empty()) {
         cluster_.wait(options_.look_every);
         wrong = look_again();
     }
     if (wrong.empty()) {
         result_.healed_after = cluster_.now() - reverted;
         observer_.on_healed(*result_.healed_after);
+    } else if (std::string crash = crashed_since(cluster_, nodes_, faults_); !crash.empty()) {
+        is_judged_ = false;  // This explains whatever else was found.
+        judge(Verdict::not_healed, std::move(crash));
     } else {
         judge(Verdict::not_healed, wrong);
     }

@@ -10,6 +10,7 @@
 //     passes if nobody notices anything.
 //  4. Whoever still runs and is not cut off must be in the directories of the others the whole time.
 //  5. One that is cancelled reverts at once, waits as any other until all is right, and is skipped.
+//  6. Whoever ran before must run afterwards, and must not have ended in between unless a fault ended it.
 
 #include <functional>
 #include <optional>

@@ -160,6 +160,16 @@ TEST(Trial, HasNotHealedWhileTheIssueOfAFullDiskLasts) {
     EXPECT_EQ(result.why, "mesh1.broker.aa0001 still has the issue cannot_write");
 }
 
+TEST(Trial, FailsIfABystanderWasStartedAgainMeanwhile) {
+    IdealCluster cluster;
+    cluster.distort = [&](const std::string&, View&) {
+        if (!cluster.applied.empty()) cluster.truth.back().process = 2;
+    };
+    const TrialResult result = attempt(cluster, *parse_fault("kill-node mesh1.broker.aa0001"));
+    EXPECT_EQ(result.verdict, Verdict::not_healed);
+    EXPECT_TRUE(result.why.starts_with(cluster.truth.back().name)) << result.why;
+}
+
 // What an observer heard, a word each.
 struct Heard final : TrialObserver {
     void on_applied(std::span<const Fault> faults, Deed) override { words.push_back("applied " + to_text(faults[0])); }

@@ -102,6 +102,24 @@ std::string wrong_in(Cluster& cluster, const std::vector<std::string>& nearby) {
     return wrong_in_delivery(cluster, pairs_to_try(meshes, nearby));
 }
 
+std::string crashed_since(Cluster& cluster, const std::vector<Node>& before, std::span<const Fault> faults) {
+    const std::vector<Node> nodes = cluster.nodes();
+    if (std::ranges::none_of(nodes, &Node::is_running)) return "no node runs any more";
+    for (const Node& node : before) {
+        if (!node.is_running) continue;
+        const auto now = std::ranges::find(nodes, node.name, &Node::name);
+        if (now == nodes.end() || !now->is_running) return node.name + " ran before, and does not any more";
+        const auto ends_it = [&](const Fault& fault) {
+            using enum Primitive;
+            return (fault.primitive == kill_node || fault.primitive == restart_node || fault.primitive == burst_kill) &&
+                   std::ranges::count(fault.targets, node.name) > 0;
+        };
+        if (now->process != node.process && std::ranges::none_of(faults, ends_it))
+            return node.name + " has ended and was started again, which no fault did";
+    }
+    return "";
+}
+
 std::string wrong_after(Cluster& cluster, base::Duration most, base::Duration look_every,
                         const std::function<bool()>& is_cancelled) {
     const base::TimePoint end = cluster.now() + most;

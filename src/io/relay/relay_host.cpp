@@ -387,7 +387,7 @@ void RelayHost::set_fault(RelayFault fault) {
             done = begin_listening(events_.get(), listeners_[i].get(), i, bound_[i]);
         if (!done) runtime_.log().write(LogLevel::error, "io.relay", "%s", done.error().message.c_str());
     }
-    close_all();
+    if (fault != RelayFault::drop) close_all();
 }
 
 void RelayHost::restart(base::Duration patience, std::function<void()> done) {

@@ -171,6 +171,7 @@ TEST_F(RelayLinksTest, ARelayThatDropsOnPurposePassesNothingOnUntilItIsOver) {
     a.send(url, b, "lost");
     a.send(url, a, "lost");
     EXPECT_FALSE(run_until(runtime_, [&] { return !a.last.empty() || !b.last.empty(); }, 200ms));
+    EXPECT_EQ(a.links.home(), url) << "it keeps its connections, unlike a relay that is shut";
     host->set_fault(RelayFault::none);
     EXPECT_TRUE(wait([&] {
         a.send(url, b, "passed");

@@ -93,6 +93,7 @@ Finding soak(Ground& ground, base::Duration length) {
     for (const chaos::StepResult& step : report.steps)
         if (step.result.verdict != chaos::Verdict::passed && step.result.verdict != chaos::Verdict::skipped)
             return failed(text_of(step));
+    if (interrupted != 0) return skipped("was interrupted");
     if (passed_steps == 0) return skipped(report.steps.empty() ? "nothing was done" : text_of(report.steps.front()));
     return passed(std::to_string(passed_steps) + " faults noticed and healed, " + std::to_string(skipped_steps) +
                   " skipped");

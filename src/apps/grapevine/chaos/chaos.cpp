@@ -29,7 +29,7 @@ using namespace std::chrono_literals;
 using boost::json::object;
 
 constexpr const char* kCodes =
-    "0 passed, 1 not, 2 usage, 3 nothing was done (skipped), 4 no such node or grapevine up, 5 denied";
+    "0 passed, 1 not, 2 usage, 3 skipped (as without its target), 4 no nodes or grapevine up, 5 denied";
 constexpr std::size_t kWordsMax = 80;  // Of one fault.
 
 std::string limit_text(const chaos::Limit& limit) {
@@ -164,8 +164,9 @@ int run_trial_command(const cli::Parsed& parsed) {
         events.ended();
         return code_of(result.verdict);
     }
-    const std::string text =
-        parsed.has("--json") ? boost::json::serialize(trial_object(*fault, result)) + "\n" : trial_text(*fault, result);
+    const std::string head = parsed.has("--control") ? "control, nothing was done: " : "";
+    const std::string text = parsed.has("--json") ? boost::json::serialize(trial_object(*fault, result)) + "\n"
+                                                  : head + trial_text(*fault, result);
     if (print(text) != 0) return cli::exit_code(cli::Exit::failed);
     return code_of(result.verdict);
 }
@@ -257,6 +258,17 @@ base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
     return options;
 }
 
+// Before the soak, so that hours of it are not lost.
+base::Status check_report_path(const std::filesystem::path& path) {
+    std::error_code error;
+    const std::string subject = io::file_subject("--report", path);
+    if (std::filesystem::exists(path, error) && !std::filesystem::is_regular_file(path, error))
+        return base::invalid(subject + ": is not a regular file");
+    if (::access(std::filesystem::absolute(path, error).parent_path().c_str(), W_OK) != 0)
+        return base::invalid(subject + ": its folder is not there, or cannot be written");
+    return {};
+}
+
 template <typename Run>
 int run_soak_command(const cli::Parsed& parsed, std::string_view command, const chaos::PlanOptions& plan, Run run) {
     std::optional<std::uint64_t> rate;
@@ -265,6 +277,9 @@ int run_soak_command(const cli::Parsed& parsed, std::string_view command, const 
         if (!load) return cli::fail_with(load.error());
         rate = *load;
     }
+    if (parsed.has("--report"))
+        if (const auto usable = check_report_path(parsed.text("--report")); !usable)
+            return cli::fail_with(usable.error());
     auto arena = enter(parsed);
     if (!arena) return fail_query(arena.error());
     for (const std::string& name : plan.spared)
@@ -355,7 +370,7 @@ Command chaos_soak_command() {
                   kSeedFlag,
                   {"--at-once", cli::Arity::one, "N", "faults of one step, at most", "1"},
                   {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
-                  {"--spare", cli::Arity::one, "NODE,...", "never hurt these nodes, so that a leak would show in them"},
+                  {"--spare", cli::Arity::one, "NODE,...", "never targets, so that a leak would show in them"},
                   kKernelFlag,
                   kWhileFlag,
                   kReportFlag,

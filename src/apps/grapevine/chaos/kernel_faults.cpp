@@ -1,9 +1,12 @@
 #include "apps/grapevine/chaos/kernel_faults.hpp"
 
 #include <dlfcn.h>
+#include <linux/capability.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "io/net/udp_socket.hpp"
@@ -11,6 +14,13 @@
 namespace grapevine::apps {
 
 namespace {
+
+// Asked first, because the library writes its own complaint to stderr.
+bool may_filter_packets() {
+    __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+    return ::syscall(SYS_capget, &header, sets.data()) == 0 && (sets[0].effective & (1U << CAP_NET_ADMIN)) != 0;
+}
 
 std::string own_table() {
     return "table inet grapevine_chaos_" + std::to_string(::getpid());
@@ -42,8 +52,6 @@ public:
     base::Status run(const std::string& script) {
         if (call<int>("nft_run_cmd_from_buffer", context_, script.c_str()) == 0) return {};
         const std::string error = call<const char*>("nft_ctx_get_error_buffer", context_);
-        if (error.find("not permitted") != std::string::npos)
-            return base::fail(base::ErrorCode::denied, "--kernel: needs root; without it, nodes hurt themselves");
         return base::fail("--kernel: nftables: " + error.substr(0, error.find('\n')));
     }
 
@@ -61,10 +69,12 @@ KernelFaults::KernelFaults(std::unique_ptr<Nftables> nftables) : nftables_(std::
 KernelFaults::~KernelFaults() = default;
 
 base::Result<std::unique_ptr<KernelFaults>> KernelFaults::open() {
+    if (!may_filter_packets())
+        return base::fail(base::ErrorCode::denied, "--kernel: needs root; without it, nodes hurt themselves");
     void* library = ::dlopen("libnftables.so.1", RTLD_NOW);
     if (library == nullptr) return base::fail("--kernel: needs libnftables; install the package nftables");
     std::unique_ptr<KernelFaults> faults(new KernelFaults(std::make_unique<Nftables>(library)));
-    // An empty table shows now whether this process may have one.
+    // An empty table shows now whether the kernel can do it.
     base::Status tried = faults->add("", "", "");
     if (tried) tried = faults->revert();
     if (!tried) return tl::unexpected(tried.error());

@@ -61,7 +61,11 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
     std::vector<Process> out;
     auto supervisor = connect_supervisor(parsed_);
     const auto reply = supervisor ? supervisor->ask(encode(ListRequest{})) : tl::unexpected(supervisor.error());
-    if (!reply) return processes_;  // It is busy or gone: what was known last is the best there is.
+    if (!reply) {  // It is busy or gone: what was known last is the best there is, of those that are still there.
+        const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
+        std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
+        return out;
+    }
     for_each_row(reply->value, "nodes", [&](const object& row) {
         const std::string state = text_in(row, "state");
         out.push_back({{text_in(row, "name"), text_in(row, "mesh"), text_in(row, "type"), state == "ready", true},
@@ -94,8 +98,10 @@ std::vector<ProcessCluster::Process> ProcessCluster::registered() {
 void ProcessCluster::look() {
     processes_ = is_supervised_ ? supervised() : registered();
     std::erase_if(processes_, [](const Process& process) { return process.id.empty() || process.node.type.empty(); });
-    for (Process& process : processes_)
+    for (Process& process : processes_) {
+        process.node.process = static_cast<std::uint64_t>(process.pid);
         if (process.node.is_running) process.node.accepts_faults = allows_faults(process);
+    }
 }
 
 bool ProcessCluster::allows_faults(const Process& process) {
@@ -241,17 +247,6 @@ void ProcessCluster::forget_entries(const std::vector<std::string>& nodes) const
             std::filesystem::remove(*dir / (process->id + ".json"), ignored);
 }
 
-bool ProcessCluster::tells_clock(const std::string& node) {
-    const Process* told = find(node);
-    for (const Process& process : processes_) {
-        if (told == nullptr || !process.node.is_running || process.node.mesh != told->node.mesh || &process == told)
-            continue;
-        const chaos::Pair pair(process.node.name, node);
-        return contact(std::span(&pair, 1)).front().clock_ahead.has_value();
-    }
-    return false;
-}
-
 NodePorts ProcessCluster::ports() {
     NodePorts out;
     for (const Process& process : processes_)
@@ -261,7 +256,10 @@ NodePorts ProcessCluster::ports() {
 }
 
 base::Status ProcessCluster::apply(const chaos::Fault& fault) {
-    if (kernel_ && KernelFaults::covers(fault.primitive)) return kernel_->apply(fault, ports());
+    if (kernel_ && KernelFaults::covers(fault.primitive)) {
+        if (!relays().empty()) return base::invalid("--kernel: these nodes would go around the fault, through a relay");
+        return kernel_->apply(fault, ports());
+    }
     std::vector<Known> everybody;
     for (const Process& process : processes_)
         if (process.node.is_running) everybody.push_back({process.node.name, process.id});
@@ -279,9 +277,6 @@ base::Status ProcessCluster::apply(const chaos::Fault& fault) {
             return base::fail(base::ErrorCode::not_found,
                               (one.node.empty() ? "the relay" : one.node) + ": does not run");
     }
-    if (fault.primitive == chaos::Primitive::clock_skew && !tells_clock(fault.targets.front()))
-        return base::invalid(
-            "nodes tell their clocks only while they record traces, as under grapevine up with its collector");
     base::Status done = requests.ends_at_once ? supervise_for_now(requests.supervisor) : supervise(requests.supervisor);
     for (const NodeRequest& one : requests.nodes) {
         if (!done) break;

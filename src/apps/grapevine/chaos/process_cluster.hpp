@@ -62,7 +62,6 @@ private:
     // Null: it does not run.
     NodeLine* line_to(const std::string& node);
     [[nodiscard]] bool allows_faults(const Process& process);
-    [[nodiscard]] bool tells_clock(const std::string& node);
     [[nodiscard]] NodePorts ports();
     void forget_entries(const std::vector<std::string>& nodes) const;
     base::Status supervise(const std::vector<std::string>& requests);
