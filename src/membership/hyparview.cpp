@@ -77,6 +77,7 @@ void HyParView::quit(TimePoint now, Effects& out) {
     }
     views_.clear();
     requests_.clear();
+    overdue_.clear();
     closing_.clear();
     parted_.clear();
     connected_ = false;
@@ -158,6 +159,7 @@ void HyParView::on(const EndpointId&, const wire::ShuffleReply& message, TimePoi
 }
 
 void HyParView::on(const EndpointId& from, const wire::Neighbor& message, TimePoint now, Effects& out) {
+    time_answer(from, now);
     const std::optional<RequestKind> request = take_request(from);
     const Reply reply = request ? Reply::no : Reply::yes;
     const wire::Priority priority = parted_lately(from, now) ? wire::Priority::low : message.priority;
@@ -171,6 +173,7 @@ void HyParView::on(const EndpointId& from, const wire::Neighbor& message, TimePo
 }
 
 void HyParView::on(const EndpointId& from, const wire::Disconnect& message, TimePoint now, Effects& out) {
+    time_answer(from, now);
     take_request(from);
     mark_parted(from, now);
     if (is_active(from))
@@ -192,8 +195,8 @@ bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint no
         ++counters_.refused_requests_full;
         return false;
     }
-    const Duration hold = kind == RequestKind::answer ? config_.answer_hold : config_.neighbor_request_timeout;
-    requests_.push_back({to, now + hold, kind});
+    const Duration hold = kind == RequestKind::answer ? config_.answer_hold : request_timeout_;
+    requests_.push_back({to, now + hold, kind, now});
     return true;
 }
 

@@ -16,6 +16,8 @@
 // Different from iroh, invisible on the wire:
 // - Every request ends by answer, refusal, loss of the connection or its timeout. iroh keeps requests that a
 //   ForwardJoin or Join caused for ever, and they then block re-joining and refilling.
+// - An answer that comes after its timeout lengthens the timeout, and prompt ones shorten it again. Otherwise a node on
+//   a slow link dials one passive peer after another, and these handshakes make its link slower still.
 // - A peer that we are just asking to be our neighbour is not disconnected for another message of its own.
 // - While below capacity, passive peers are tried again (backing off), so that an isolated node recovers by itself.
 // - A high-priority Neighbor from a peer with whom a Disconnect was exchanged within parting_hold counts as low: mostly
@@ -65,6 +67,8 @@ inline constexpr std::size_t kShuffleTakenMax = 16;
 inline constexpr std::size_t kPartedMax = 32;
 // Settled neighbours that are to be asked back. Full: the oldest is forgotten.
 inline constexpr std::size_t kFormerMax = 16;
+// Requests that timed out, and whose answers may still come. Full: the oldest is forgotten.
+inline constexpr std::size_t kOverdueMax = 16;
 
 struct Config {
     std::size_t active_view_capacity = 5;        // Paper, section 5.1. Below it we look for neighbours.
@@ -78,6 +82,7 @@ struct Config {
     Duration shuffle_interval = 60s;             // iroh, where it is a guess.
     double shuffle_jitter = 0.1;                 // Ours: nodes started together do not shuffle together.
     Duration neighbor_request_timeout = 500ms;   // iroh, where it is a guess.
+    Duration request_timeout_max = 5s;           // Ours: after late answers.
     Duration answer_hold = 5s;                   // Ours: one answer to Neighbor a peer in this time; ends ping-pong.
     // Ours: a peer that dropped us and lives is replaced at once only while fewer neighbours than this are left, or
     // while few passive peers are known (a small swarm or a newcomer); else the refill timer does it. During a mass
@@ -166,7 +171,7 @@ public:
     void set_own_data(wire::PeerData data) { own_data_ = std::move(data); }
     void join(const std::vector<EndpointId>& peers, TimePoint now, Effects& out);
     // Asks a peer to become a neighbour even if its view is at capacity, up to active_view_max. Nobody is evicted for
-    // it. On the wire it is a ForwardJoin that names this node and ends there: the peer's Neighbor counts as the answer.
+    // it. On the wire it is a ForwardJoin that names this node and ends there: the peer's Neighbor is the answer.
     void ask_for_room(const EndpointId& peer, TimePoint now, Effects& out);
     void on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now, Effects& out);
     // The connection closed or a dial failed.
@@ -196,6 +201,7 @@ private:
         EndpointId peer;
         TimePoint until;
         RequestKind kind;
+        TimePoint sent;
     };
     struct Parted {
         EndpointId peer;
@@ -243,6 +249,7 @@ private:
     void refill(const EndpointId* skip, TimePoint now, Effects& out);
     void update_refill_timer(TimePoint now);
     void expire_requests(TimePoint now, Effects& out);
+    void time_answer(const EndpointId& from, TimePoint now);
     void start_shuffle_timer(TimePoint now);
     [[nodiscard]] bool below_capacity() const;
     [[nodiscard]] bool has_request(const EndpointId& peer) const;
@@ -255,6 +262,8 @@ private:
     Views views_;
     wire::PeerData own_data_;  // Empty until addresses are known, as iroh sends it.
     std::vector<Request> requests_;
+    std::vector<Request> overdue_;  // Oldest first.
+    Duration request_timeout_ = config_.neighbor_request_timeout;
     // Peers of an orderly Disconnect whose connection still is to close: that close is no failure of theirs.
     base::IndexedSet<EndpointId> closing_;
     std::vector<Parted> parted_;           // Oldest first.

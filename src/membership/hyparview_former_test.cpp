@@ -99,6 +99,24 @@ TEST_F(HyParViewTest, AskingForRoomEvictsNobodyOnEitherSide) {
     EXPECT_EQ(view_->counters().evictions, 0U);
 }
 
+TEST_F(HyParViewTest, TheTimeoutOfRequestsFollowsLateAnswers) {
+    make();
+    fill(1);
+    const auto times_out = [&](Duration asked_at, Duration answer_takes) {
+        Effects out;
+        view_->ask_for_room(peer(8), at(asked_at), out);
+        deadline(asked_at + answer_takes);
+        const bool gave_up = !view_->wants(peer(8));
+        receive(8, wire::Disconnect{true, false}, asked_at + answer_takes);
+        return gave_up;
+    };
+    EXPECT_TRUE(times_out(10s, 900ms));
+    EXPECT_FALSE(times_out(15s, 900ms));
+    EXPECT_FALSE(times_out(20s, 10ms));
+    EXPECT_FALSE(times_out(25s, 10ms));
+    EXPECT_TRUE(times_out(30s, 500ms)) << "dead peers are passed over quickly again";
+}
+
 TEST_F(HyParViewTest, AnUnsettledVictimIsNotAskedBack) {
     make();
     fill(6);

@@ -189,11 +189,28 @@ void HyParView::expire_requests(TimePoint now, Effects& out) {
         if (requests_[i].kind != RequestKind::answer) {
             any = true;
             ++counters_.request_timeouts;
+            if (overdue_.size() >= kOverdueMax) overdue_.erase(overdue_.begin());
+            overdue_.push_back(requests_[i]);
         }
         if (requests_[i].kind == RequestKind::refill) views_.remove_passive(requests_[i].peer);
         requests_.erase(requests_.begin() + static_cast<std::ptrdiff_t>(i));
     }
     if (any) refill(nullptr, now, out);
+}
+
+// The timeout follows twice the time of an answer: upwards at once after a late one, downwards by halves.
+void HyParView::time_answer(const EndpointId& from, TimePoint now) {
+    const auto is_it = [&](const Request& r) {
+        return r.peer == from && r.kind != RequestKind::answer && now - r.sent < config_.request_timeout_max;
+    };
+    if (const auto open = std::ranges::find_if(requests_, is_it); open != requests_.end()) {
+        const Duration enough =
+            std::max({(now - open->sent) * 2, request_timeout_ / 2, config_.neighbor_request_timeout});
+        request_timeout_ = std::min(request_timeout_, enough);
+    } else if (const auto late = std::ranges::find_if(overdue_, is_it); late != overdue_.end()) {
+        request_timeout_ = std::max(request_timeout_, std::min((now - late->sent) * 2, config_.request_timeout_max));
+    }
+    std::erase_if(overdue_, [&](const Request& r) { return r.peer == from; });
 }
 
 // Section 4.4: a sample of both views and this node itself, sent on a random walk.

@@ -325,7 +325,7 @@ void Stack::Impl::emit(Event event) {
 void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                             base::TimePoint now) {
     connection_spans_.dialled(connection, peer, alpn);
-    const base::Duration wait = node_.is_member(peer) ? kIntroduceAfter : kLookAgainAfter;
+    const base::Duration wait = node_.is_member(peer) ? introduce_after(peer) : kLookAgainAfter;
     unanswered_.try_emplace(peer, Dial{now + wait, 2 * wait});
     peer_history_.dialled(connection, peer, alpn, node_.candidates(peer, now), now);
 }

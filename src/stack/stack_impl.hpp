@@ -166,6 +166,7 @@ private:
     void carry_out(paths::GuessEffects& effects);
     void follow_paths(const quic::Connected& event);
     bool on_path_event(const quic::Event& event);
+    [[nodiscard]] base::Duration introduce_after(const base::EndpointId& peer) const;
     void help_unanswered();
     void let_in(const node::OpenNats& waiting);
     void send_probe(paths::SendProbe probe);

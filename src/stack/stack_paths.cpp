@@ -15,6 +15,7 @@ namespace {
 constexpr std::size_t kProbesWaitingMax = 4096;
 constexpr std::uint64_t kDiscoveryOver = 1;  // As iroh closes it.
 constexpr base::Duration kDiscoverAgain = std::chrono::minutes(5);
+constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
 
 }  // namespace
 
@@ -177,6 +178,16 @@ void Stack::Impl::carry(const node::WasLocated& located) {
     other->port = located.other_port;
     for (std::size_t copy = 0; copy < paths::kDoubtCopies; ++copy)
         send_probe({{{}, *other}, *question});
+}
+
+// An introduction takes further dials. If those that are merely slow asked for one, too, each dial on a slow link would
+// cause two more. So wait for two round trips: of the link to the peer, else of the fastest one that this node has.
+base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const {
+    std::optional<base::Duration> rtt = rtt_of(peer);
+    if (!rtt)
+        for (const base::EndpointId& neighbor : node_.mesh_neighbors())
+            if (const auto other = rtt_of(neighbor)) rtt = std::min(*other, rtt.value_or(*other));
+    return std::clamp(2 * rtt.value_or(base::Duration{}), kIntroduceAfter, kIntroduceAfterMax);
 }
 
 void Stack::Impl::help_unanswered() {
