@@ -194,13 +194,16 @@ private:
         for (const auto& [question, deadline] : questions_)
             GRAPEVINE_ASSERT(deadline > now_, "a question ends by its deadline");
         GRAPEVINE_ASSERT(node_.resolver.in_flight() <= kFlightsMax, "flights are bounded");
-        GRAPEVINE_ASSERT(node_.resolver.in_flight() <= questions_.size() + served_.size(), "somebody waits for each");
+        std::erase_if(renewals_, [&](base::TimePoint until) { return until <= now_; });
+        GRAPEVINE_ASSERT(node_.resolver.in_flight() <= questions_.size() + served_.size() + renewals_.size(),
+                         "somebody waits for each, unless it renews an answer");
         GRAPEVINE_ASSERT(node_.resolver.cache(now_).size() <= 3 * wire::kResolvedDigestsMax, "the cache is bounded");
     }
 
     void check(const Done& done) {
         GRAPEVINE_ASSERT(questions_.erase(done.question.value) == 1, "one outcome for each question");
         const Outcome& outcome = done.outcome;
+        if (outcome.origin == Origin::cache) renewals_.push_back(now_ + config().serving_deadline);
         const bool has_nodes = !outcome.candidates.empty();
         GRAPEVINE_ASSERT(outcome.verdict != Verdict::found || has_nodes, "found is somebody");
         GRAPEVINE_ASSERT(!has_nodes || outcome.verdict == Verdict::found || outcome.verdict == Verdict::ambiguous,
@@ -226,6 +229,7 @@ private:
     std::uint64_t last_ = 0;
     std::map<std::uint64_t, base::TimePoint> questions_;  // By id, with their deadlines.
     std::set<std::pair<std::uint32_t, std::uint64_t>> served_;
+    std::vector<base::TimePoint> renewals_;  // An answer from the cache may be asked for anew, until then.
     std::set<TryId> tries_;
 };
 
