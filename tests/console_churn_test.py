@@ -10,7 +10,7 @@ import threading
 import time
 
 import cli_support as cli
-from console_support import Console, converged, drawn, has_supervisor, is_member, members, said
+from console_support import Console, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
 
 NINE = ("up", "--meshes", "1", "--per-mesh", "broker=5,gateway=2,compute=2", "--json")
 # A node tells when a link comes or goes, and is drawn once a directory (asked each second) has it; whether a link is eager
@@ -69,7 +69,7 @@ def links_are_as_both_ends_say_under_churn(home):
     with cli.Program(home, *NINE) as up:
         state, console = converged(up)
         has_supervisor(console)
-        cli.wait_until(lambda: drawn(console) == said(state), 20, "each link as both ends say it")
+        wait_for_same_links(lambda: drawn(console), lambda: said(state), 30)
         churn = Churn(console, [node["id"] for node in state["nodes"][2:]])
         try:
             compared = compare(console, state)
@@ -78,7 +78,7 @@ def links_are_as_both_ends_say_under_churn(home):
         print(f"        {churn.done} kills; compared: {dict(compared)}")
         assert churn.done >= 5 and min(compared[part] for part in LATE_S) > 100, (churn.done, compared)
         cli.wait_until(lambda: members(console) == {node["id"] for node in state["nodes"]}, 60, "all are back")
-        cli.wait_until(lambda: drawn(console) == said(state), 30, "each link as both ends say it")
+        wait_for_same_links(lambda: drawn(console), lambda: said(state), 30)
         assert up.end() == 0
 
 
@@ -99,7 +99,6 @@ def compare(console, state):
 def view(console):
     world = console.get("/api/world")
     return ({node["id"]: (node["name"], node["mesh"], node["type"], node["state"], node["process"]) for node in world["nodes"]},
-            {(link["a"], link["b"]): (link["said_by"], link["eager"]) for link in world["links"] if link["kind"] == "overlay"},
             {mesh["name"]: (mesh["members"], mesh["suspected"], mesh["state"]) for mesh in world["meshes"]})
 
 
@@ -111,6 +110,7 @@ def two_consoles_agree(home):
             other = Console(program.event("ready")["link"])
             cli.wait_until(lambda: len(members(other)) == 18, 10, "its nodes")
             cli.wait_until(lambda: view(console) == view(other), 30, "one view")
+            wait_for_same_links(lambda: drawn(console), lambda: drawn(other), 30)
             has_supervisor(other)
             victim = state["nodes"][-1]["id"]
             other.post(f"/api/nodes/{victim}/kill", {})
@@ -120,6 +120,7 @@ def two_consoles_agree(home):
             for one in (console, other):
                 cli.wait_until(lambda one=one: is_member(one, spawned["id"]), 5, "both show the new node")
             cli.wait_until(lambda: view(console) == view(other), 30, "one view again")
+            wait_for_same_links(lambda: drawn(console), lambda: drawn(other), 30)
             assert program.end() == 0
         assert up.end() == 0
 

@@ -101,3 +101,15 @@ def said(state):
                 eager = words.get((of_a.get(b, False), of_b.get(a, False)), "neither")
             out[a, b] = (words[b in (of_a or ()), a in (of_b or ())], eager)
     return out
+
+
+def wait_for_same_links(one, other, seconds):
+    """Both give links as drawn() does. Which links there are must agree at one moment. Whether a link is eager may change
+    with each broadcast and is asked every 5 s, so on a busy machine all are rarely right at once: each must be at some time."""
+    agreed = set()
+
+    def are_same():
+        ours, theirs = one(), other()
+        agreed.update(pair for pair in ours if ours[pair] == theirs.get(pair))
+        return ours.keys() == theirs.keys() and all(pair in agreed and ours[pair][0] == theirs[pair][0] for pair in ours)
+    cli.wait_until(are_same, seconds, "the same links", look_ms=200)

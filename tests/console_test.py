@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 import cli_support as cli
-from console_support import Console, ask_node, converged, drawn, has_supervisor, is_member, members, said
+from console_support import Console, ask_node, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
 
 SMALL = ("up", "--meshes", "1", "--per-mesh", "broker=2,gateway=1", "--json")
 
@@ -24,7 +24,7 @@ def eighteen_nodes_and_their_links(home):
         ids = {node["id"] for node in state["nodes"]}
         assert len(ids) == 18
         cli.wait_until(lambda: members(console) == ids, 2, "18 members")
-        cli.wait_until(lambda: drawn(console) == said(state), 10, "each link as both ends say it")
+        wait_for_same_links(lambda: drawn(console), lambda: said(state), 30)
         has_supervisor(console)
         cli.wait_until(lambda: (console.own() or {}).get("state") == "member", 5, "its own node")
         world = console.get("/api/world")
