@@ -134,6 +134,10 @@ std::string Detector::new_issue(const View& view) const {
     return it == view.issues.end() ? "" : *it;
 }
 
+bool Detector::is_clock_off(const Contact& contact) const {
+    return contact.clock_ahead && std::chrono::abs(*contact.clock_ahead - clock_before_) >= question_.at_least;
+}
+
 bool Detector::is_evident(const View& view, const Contact* contact) {
     if (contact != nullptr) return is_evident(*contact);
     const Member* member = find(view, question_.subject);
@@ -156,9 +160,7 @@ bool Detector::is_evident(const Contact& contact) {
         case Evidence::unreachable: return failed_ >= 2;
         case Evidence::slower: return slow_ >= kInARow;
         case Evidence::unsteady: return is_unsteady(contact);
-        case Evidence::clock:
-            return contact.clock_ahead && (*contact.clock_ahead - clock_before_ >= question_.at_least ||
-                                           clock_before_ - *contact.clock_ahead >= question_.at_least);
+        case Evidence::clock: return is_clock_off(contact);
         default: return false;
     }
 }

@@ -47,6 +47,7 @@ public:
     [[nodiscard]] const Question& question() const { return question_; }
     // A health issue that the observer did not have before; empty if there is none.
     [[nodiscard]] std::string new_issue(const View& view) const;
+    [[nodiscard]] bool is_clock_off(const Contact& contact) const;
 
 private:
     [[nodiscard]] bool is_evident(const View& view, const Contact* contact);

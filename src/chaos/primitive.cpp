@@ -129,7 +129,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      Observers::others,
      Evidence::clock,
      {15s, "pings tell the clock of traces, which follows the system's with the next export"},
-     {15s, kAtOnce}},
+     {15s, "it follows back as fast"}},
     {Primitive::nat_shift,
      "nat-shift",
      "the others see the node at another address, and it is not told",

@@ -90,7 +90,7 @@ private:
     [[nodiscard]] bool may_be_lost(const std::string& observer, const std::string& subject) const;
     [[nodiscard]] bool is_silent(const std::string& node, const Fault* but = nullptr) const;
     [[nodiscard]] std::string late() const;
-    [[nodiscard]] std::string lasting_issue();
+    [[nodiscard]] std::string lasting_sign();
     [[nodiscard]] bool is_cancelled() const { return options_.is_cancelled && options_.is_cancelled(); }
 
     Cluster& cluster_;
@@ -271,13 +271,17 @@ void Trial::watch() {
         if (const std::string names = late(); !names.empty()) judge(Verdict::not_noticed, names);
 }
 
-// A health issue that a fault has caused must end with it.
-std::string Trial::lasting_issue() {
+// A health issue or a wrong clock must end with its fault. No directory would show that it has not.
+std::string Trial::lasting_sign() {
     for (const Watched& watched : detectors_) {
         const Question& question = watched.detector.question();
         const auto view = question.evidence == Evidence::issue ? cluster_.ask(question.observer) : std::nullopt;
         if (const std::string issue = view ? watched.detector.new_issue(*view) : ""; !issue.empty())
             return question.observer + " still has the issue " + issue;
+        if (question.evidence != Evidence::clock) continue;
+        const Pair pair{question.observer, question.subject};
+        if (watched.detector.is_clock_off(cluster_.contact(std::span(&pair, 1)).front()))
+            return question.observer + " still sees a wrong clock at " + question.subject;
     }
     return "";
 }
@@ -294,7 +298,7 @@ void Trial::heal(Revert& revert) {
             observer_.on_reverted();
         }
         std::string wrong = crashed_since(cluster_, nodes_, faults_);
-        if (wrong.empty()) wrong = lasting_issue();
+        if (wrong.empty()) wrong = lasting_sign();
         return wrong.empty() ? wrong_in(cluster_, nearby_) : wrong;
     };
     const base::TimePoint reverted = cluster_.now();

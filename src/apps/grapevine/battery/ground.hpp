@@ -67,7 +67,7 @@ public:
     [[nodiscard]] std::size_t repeated() const { return repeated_; }
 
     base::Result<std::unique_ptr<Visitor>> visit(const Place& place) const;
-    // By the node's control socket. `takes`: the longest that the node may be at it. Errors: busy, where no answer came.
+    // By the node's control socket. `takes`: how long the node may need for it. Errors: busy, if no answer came.
     [[nodiscard]] base::Result<boost::json::object> ask(const Place& place, const boost::json::object& request,
                                                         base::Duration takes = {}) const;
 

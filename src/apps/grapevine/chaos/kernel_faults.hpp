@@ -1,7 +1,7 @@
 #pragma once
 
 // Faults of the network in the kernel's packet filter, nftables. Unlike the injector in a node's socket, they share no
-// code with the node that is tested. They need root (CAP_NET_ADMIN) and libnftables, which is loaded only when asked for.
+// code with the node that is tested. They need root (CAP_NET_ADMIN) and libnftables, which is loaded on demand.
 //
 // Rules
 //  1. Only UDP between the nodes of this machine is touched: packets on the loopback interface, by their ports.

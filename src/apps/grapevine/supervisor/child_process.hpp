@@ -5,7 +5,7 @@
 // Rules:
 // - It dies with this process and has its own process group (spawn_process.hpp).
 // - Its pid is used only while it has not been waited for, so it cannot belong to another process.
-// - The first line of stdout is read up to kFirstLineMax; what follows is thrown away, unless on_output takes it. stderr
+// - The first line of stdout is read up to kFirstLineMax; what follows is dropped, unless on_output takes it. stderr
 //   goes to the log, which is bounded, to the last byte that was there when the child ended.
 // - One that is still there kStopGrace after it was asked to end is killed.
 
