@@ -157,6 +157,8 @@ std::vector<std::size_t> choose_targets(Workload& w, const chaos::Fault& fault, 
 // One of the ways of src/chaos, for a while; now and then for longer than a silent node stays in a directory.
 std::string hurt(Workload& w, std::size_t node, base::Rng& rng) {
     chaos::Fault fault = chaos::usual(static_cast<chaos::Primitive>(rng.index(chaos::kPrimitives)));
+    // Nodes behind NATs cannot find a seed that moved while they were apart, nor can it reach them (docs/limits.md).
+    if (fault.primitive == chaos::Primitive::nat_shift && w.member(node).is_fixed) return "";
     choose_values(fault, rng);
     const base::Duration length = rng.chance(0.1) ? rng.between(8s, 40s) : rng.between(200ms, 8s);
     std::vector<std::size_t> targets = choose_targets(w, fault, node, rng);
