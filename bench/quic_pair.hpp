@@ -81,8 +81,8 @@ private:
     }
 
     void collect(Side& side, std::vector<Packet>& out) {
-        side.endpoint.flush(now_, [&](const quic::Transmit& train) {
-            out.push_back({base::Bytes(train.payload.begin(), train.payload.end()), train.segment_bytes, train.ecn});
+        side.endpoint.flush(now_, [&](const quic::Transmit& batch) {
+            out.push_back({base::Bytes(batch.payload.begin(), batch.payload.end()), batch.segment_bytes, batch.ecn});
         });
         while (auto event = side.endpoint.poll_event()) {
             connected_ += std::holds_alternative<quic::Connected>(*event) ? 1 : 0;

@@ -71,24 +71,24 @@ struct RawRate {
     bool offloads = false;       // GSO and GRO were there.
 };
 
-using OnTrain = std::function<void(std::span<std::uint8_t> train)>;
+using OnBatch = std::function<void(std::span<std::uint8_t> batch)>;
 
-// One thread sends trains of equal datagrams, another receives, for `seconds`. `before` and `after` see each train just
+// One thread sends batches of equal datagrams, another receives, for `seconds`. `before` and `after` see each batch just
 // before it is sent and just after it was received.
-inline RawRate raw_udp_rate(std::size_t segment_bytes, double seconds, const OnTrain& before = {},
-                            const OnTrain& after = {}) {
+inline RawRate raw_udp_rate(std::size_t segment_bytes, double seconds, const OnBatch& before = {},
+                            const OnBatch& after = {}) {
     RawSocket from;
     RawSocket to;
     from.connect(to);
     const bool gso = from.set(SOL_UDP, UDP_SEGMENT, static_cast<int>(segment_bytes));
     const bool gro = to.set(SOL_UDP, UDP_GRO, 1);
-    constexpr std::size_t kTrainMax = 64;  // UDP_MAX_SEGMENTS of older kernels.
-    const std::size_t train = (gso ? std::min<std::size_t>(kTrainMax, 65000 / segment_bytes) : 1) * segment_bytes;
+    constexpr std::size_t kBatchMax = 64;  // UDP_MAX_SEGMENTS of older kernels.
+    const std::size_t batch = (gso ? std::min<std::size_t>(kBatchMax, 65000 / segment_bytes) : 1) * segment_bytes;
     std::atomic<bool> stop{false};
     const double begin = wall_now();
     const double cpu = cpu_now();
     std::thread sender([&] {
-        std::vector<std::uint8_t> payload(train, 0x5a);
+        std::vector<std::uint8_t> payload(batch, 0x5a);
         while (!stop.load(std::memory_order_relaxed)) {
             if (before) before(payload);
             if (::send(from.fd(), payload.data(), payload.size(), 0) < 0) ::usleep(100);

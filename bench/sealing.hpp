@@ -1,6 +1,6 @@
 #pragma once
 
-// AES-128-GCM by GnuTLS, the cipher and library of the QUIC endpoint, over each datagram of a train: the part of QUIC's
+// AES-128-GCM by GnuTLS, the cipher and library of the QUIC endpoint, over each datagram of a batch: the part of QUIC's
 // work that no implementation on this cipher can avoid.
 
 #include <gnutls/crypto.h>
@@ -28,9 +28,9 @@ public:
     Sealing(const Sealing&) = delete;
     Sealing& operator=(const Sealing&) = delete;
 
-    // Encrypts the payload of each datagram of `train` in place; the last bytes of a datagram become the tag.
-    void seal(std::span<std::uint8_t> train) {
-        each(train, [&](std::span<std::uint8_t> datagram) {
+    // Encrypts the payload of each datagram of `batch` in place; the last bytes of a datagram become the tag.
+    void seal(std::span<std::uint8_t> batch) {
+        each(batch, [&](std::span<std::uint8_t> datagram) {
             std::size_t sealed = datagram.size();
             const int status =
                 ::gnutls_aead_cipher_encrypt(cipher_, nonce_.data(), nonce_.size(), nullptr, 0, kTagBytes,
@@ -39,9 +39,9 @@ public:
         });
     }
     // Decrypts each datagram; true if all were genuine.
-    bool open(std::span<std::uint8_t> train) {
+    bool open(std::span<std::uint8_t> batch) {
         bool genuine = true;
-        each(train, [&](std::span<std::uint8_t> datagram) {
+        each(batch, [&](std::span<std::uint8_t> datagram) {
             std::size_t plain = scratch_.size();
             genuine = ::gnutls_aead_cipher_decrypt(cipher_, nonce_.data(), nonce_.size(), nullptr, 0, kTagBytes,
                                                    datagram.data(), datagram.size(), scratch_.data(), &plain) == 0 &&
@@ -52,9 +52,9 @@ public:
 
 private:
     template <typename Work>
-    void each(std::span<std::uint8_t> train, const Work& work) {
-        for (std::size_t at = 0; at + kTagBytes < train.size(); at += segment_bytes_)
-            work(train.subspan(at, std::min(segment_bytes_, train.size() - at)));
+    void each(std::span<std::uint8_t> batch, const Work& work) {
+        for (std::size_t at = 0; at + kTagBytes < batch.size(); at += segment_bytes_)
+            work(batch.subspan(at, std::min(segment_bytes_, batch.size() - at)));
     }
 
     std::size_t segment_bytes_;

@@ -114,8 +114,8 @@ RawRate sealed_udp_rate(std::size_t segment_bytes, double seconds, Figures& figu
     Sealing in(segment_bytes);
     bool genuine = true;
     const RawRate rate = raw_udp_rate(
-        segment_bytes, seconds, [&](std::span<std::uint8_t> train) { out.seal(train); },
-        [&](std::span<std::uint8_t> train) { genuine = in.open(train) && genuine; });
+        segment_bytes, seconds, [&](std::span<std::uint8_t> batch) { out.seal(batch); },
+        [&](std::span<std::uint8_t> batch) { genuine = in.open(batch) && genuine; });
     if (!genuine) figures.fail("a sealed datagram was not genuine");
     return rate;
 }

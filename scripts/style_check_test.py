@@ -52,7 +52,7 @@ class Includes(SampleTree):
         self.refuses('include', 'src/wire/a.cpp', '#include "telemetry/ledger.hpp"\n')
         self.refuses('include', 'src/base/a.hpp', '#pragma once\n#include "io/loop.hpp"\n')
         self.refuses('include', 'sim/a.cpp', '#include "io/loop.hpp"\n')
-        self.accepts('src/apps/grapevine/up.cpp', '#include "sim/world.hpp"\n#include "apps/paths.hpp"\n')
+        self.accepts('src/apps/grapevine/up.cpp', '#include "sim/virtual_world.hpp"\n#include "apps/paths.hpp"\n')
         self.accepts('tests/up_test.cpp', '#include "io/loop.hpp"\n')
 
     def test_paths_are_full(self):

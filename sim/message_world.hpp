@@ -17,7 +17,7 @@
 #include <set>
 
 #include "node/node.hpp"
-#include "sim/world.hpp"
+#include "sim/virtual_world.hpp"
 
 namespace grapevine::sim {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "sim/tracker.hpp"
-#include "sim/world.hpp"
+#include "sim/virtual_world.hpp"
 
 namespace grapevine::sim {
 

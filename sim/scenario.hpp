@@ -16,7 +16,7 @@
 #include "paths/nat.hpp"
 #include "sim/middleboxes.hpp"
 #include "sim/network.hpp"
-#include "sim/world.hpp"
+#include "sim/virtual_world.hpp"
 
 namespace grapevine::sim {
 

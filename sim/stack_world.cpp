@@ -115,7 +115,7 @@ void StackWorld::settle(std::size_t node) {
     stack::Stack& stack = *stacks_[node];
     const std::uint64_t sent = machine(node).counters.sent;
     std::size_t events = 0;
-    stack.flush(now(), [&](const quic::Transmit& train) { send_train(node, train); });
+    stack.flush(now(), [&](const quic::Transmit& batch) { send_batch(node, batch); });
     bool left = false;
     while (auto event = stack.poll_event()) {
         ++events;
@@ -131,10 +131,10 @@ void StackWorld::settle(std::size_t node) {
                 [](stack::WatchReport&) {},
                 [](stack::ByteStreamEvent&) {},
                 [](stack::AppEvent&) {},
-                [&](stack::LawBroken& e) {
+                [&](stack::LimitExceeded& e) {
                     fault("node " + std::to_string(node) + " broke a law of its ledger: " + telemetry::describe(e));
                 },
-                [](stack::LawKept&) {},
+                [](stack::LimitKept&) {},
                 [&](auto& e) {  // What only a closed mesh says is for tests of stacks.
                     if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>) report(node, std::move(e));
                 },
@@ -147,12 +147,12 @@ void StackWorld::settle(std::size_t node) {
 
 namespace {
 
-// Calls `send(datagram)` for each one of a train.
+// Calls `send(datagram)` for each one of a batch.
 template <typename Send>
-void for_each_datagram(const quic::Transmit& train, Send send) {
-    const std::size_t piece = train.segment_bytes == 0 ? train.payload.size() : train.segment_bytes;
-    for (std::size_t at = 0; at < train.payload.size(); at += piece)
-        send(train.payload.subspan(at, std::min(piece, train.payload.size() - at)));
+void for_each_datagram(const quic::Transmit& batch, Send send) {
+    const std::size_t piece = batch.segment_bytes == 0 ? batch.payload.size() : batch.segment_bytes;
+    for (std::size_t at = 0; at < batch.payload.size(); at += piece)
+        send(batch.payload.subspan(at, std::min(piece, batch.payload.size() - at)));
 }
 
 }  // namespace
@@ -171,25 +171,25 @@ void StackWorld::lose(std::size_t node, std::size_t bytes) {
     machine(node).counters.bytes_sent += bytes;
 }
 
-void StackWorld::send_train(std::size_t node, const quic::Transmit& train) {
-    if (paths::is_relayed(train.remote)) return send_relayed(node, train);
+void StackWorld::send_batch(std::size_t node, const quic::Transmit& batch) {
+    if (paths::is_relayed(batch.remote)) return send_relayed(node, batch);
     base::SocketAddr from = machine(node).addr;
-    if (stacks_[node]->side_ports().contains(train.local.port)) from.port = train.local.port;
-    const auto way = middleboxes_.depart(node, from, train.remote, now());
-    for_each_datagram(train, [&](base::ByteView bytes) {
+    if (stacks_[node]->side_ports().contains(batch.local.port)) from.port = batch.local.port;
+    const auto way = middleboxes_.depart(node, from, batch.remote, now());
+    for_each_datagram(batch, [&](base::ByteView bytes) {
         if (!way) return lose(node, bytes.size());
-        DatagramBody body{way->from, train.remote, train.ecn, {bytes.begin(), bytes.end()}, way->nat, std::nullopt};
+        DatagramBody body{way->from, batch.remote, batch.ecn, {bytes.begin(), bytes.end()}, way->nat, std::nullopt};
         (void)transmit({node, way->to, 0, std::move(body)}, bytes.size());
     });
 }
 
-void StackWorld::send_relayed(std::size_t node, const quic::Transmit& train) {
-    const paths::RelayedPeer* peer = stacks_[node]->relayed_peer(train.remote);
+void StackWorld::send_relayed(std::size_t node, const quic::Transmit& batch) {
+    const paths::RelayedPeer* peer = stacks_[node]->relayed_peer(batch.remote);
     const auto relay = peer == nullptr ? std::nullopt : middleboxes_.find_relay(peer->relay);
     const auto to = peer == nullptr ? std::nullopt : find(peer->peer);
-    for_each_datagram(train, [&](base::ByteView bytes) {
+    for_each_datagram(batch, [&](base::ByteView bytes) {
         if (!relay || !to || !middleboxes_.relay_works(*relay)) return lose(node, bytes.size());
-        DatagramBody body{{}, {}, train.ecn, {bytes.begin(), bytes.end()}, std::nullopt, relay};
+        DatagramBody body{{}, {}, batch.ecn, {bytes.begin(), bytes.end()}, std::nullopt, relay};
         const Fate fate = network().send_relayed(node, *relay, *to, bytes.size(), now());
         (void)transmit({node, *to, 0, std::move(body)}, bytes.size(), fate);
     });

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "sim/middleboxes.hpp"
-#include "sim/world.hpp"
+#include "sim/virtual_world.hpp"
 #include "stack/stack.hpp"
 
 namespace grapevine::sim {
@@ -74,8 +74,8 @@ protected:
 private:
     // After each batch of inputs: what is to be sent, then what is to be reported.
     void settle(std::size_t node);
-    void send_train(std::size_t node, const quic::Transmit& train);
-    void send_relayed(std::size_t node, const quic::Transmit& train);
+    void send_batch(std::size_t node, const quic::Transmit& batch);
+    void send_relayed(std::size_t node, const quic::Transmit& batch);
     void lose(std::size_t node, std::size_t bytes);
     // Whose machine it is, and has that port open (stack::Stack::side_ports).
     [[nodiscard]] std::optional<std::size_t> listener_at(const base::SocketAddr& addr) const;

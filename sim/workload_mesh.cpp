@@ -69,7 +69,7 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     (void)stack.node().cache(now);
     (void)stack.node().watch_sources();
     expect(!stack.figures().empty() && !stack.metrics(now).empty(), "it has no figures");
-    expect(stack.laws().broken() == 0, "a law of its ledger is broken");
+    expect(stack.leak_limits().broken() == 0, "a law of its ledger is broken");
     expect(w.world().figure(node, "delivery.handed_over") == w.app(node).handed,
            "its counters say that its handlers were given something else than they were");
     return std::to_string(rows.size()) + " members";

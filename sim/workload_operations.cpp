@@ -26,7 +26,7 @@ constexpr std::array kOperations{
     Operation{"look", 4, operation::look,
               "Stack::node Stack::neighbors "
               "Stack::why Stack::cut_off Stack::id "
-              "Stack::figures Stack::metrics Stack::laws Stack::has_neighbor Stack::seeds Stack::twin "
+              "Stack::figures Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::seeds Stack::twin "
               "Node::name Node::directory Node::resolve Node::why_not Node::watched "
               "Node::meshes Node::mesh_sources Endpoint::id"},
     Operation{"watch", 3, operation::watch, "Stack::watch Stack::watch_meshes Node::watch_mesh Node::watch_meshes"},
@@ -63,7 +63,8 @@ constexpr std::array kOtherwise{
     Covered{"Stack::on_datagram Stack::on_deadline Stack::next_deadline Stack::flush Stack::poll_event "
             "Stack::on_unreachable Stack::addr Stack::relayed_addr Stack::relayed_peer Stack::side_ports",
             "the world, at each turn of a node"},
-    Covered{"Stack::ledger Stack::allowances", "Stack::laws, which compares the two; the world, when a process ends"},
+    Covered{"Stack::ledger Stack::allowances",
+            "Stack::leak_limits, which compares the two; the world, when a process ends"},
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
     Covered{"Stack::discover_address", "interop/relay.py: only iroh's relays answer"},

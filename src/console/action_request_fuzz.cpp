@@ -52,9 +52,9 @@ void bootstrap(std::string_view body) {
 }
 
 void experiment(std::string_view body) {
-    const auto wish = console::decode_experiment(body);
-    if (!accepted(wish)) return;
-    GRAPEVINE_ASSERT(!wish->contains("op"), "the operation is not the client's to choose");
+    const auto asked = console::decode_experiment(body);
+    if (!accepted(asked)) return;
+    GRAPEVINE_ASSERT(!asked->contains("op"), "the operation is not the client's to choose");
     GRAPEVINE_ASSERT(body.size() <= console::kExperimentBytesMax, "it fits into a request of the supervisor's socket");
 }
 

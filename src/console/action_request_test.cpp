@@ -60,9 +60,9 @@ TEST(ActionRequest, EveryTruncationIsAnError) {
 }
 
 TEST(ActionRequest, AnExperimentIsCheckedByWhoDoesIt) {
-    const auto wish = decode_experiment(R"({"kind":"chaos-run","fault":"kill-node"})");
-    ASSERT_TRUE(wish);
-    EXPECT_EQ(wish->size(), 2U);
+    const auto asked = decode_experiment(R"({"kind":"chaos-run","fault":"kill-node"})");
+    ASSERT_TRUE(asked);
+    EXPECT_EQ(asked->size(), 2U);
     EXPECT_EQ(decode_experiment(R"({"fault":"kill-node"})").error().field, "kind");
     EXPECT_EQ(decode_experiment(R"({"kind":"test","op":"kill"})").error().field, "op");
     EXPECT_FALSE(decode_experiment(R"({"kind":")" + std::string(kExperimentBytesMax, 'x') + "\"}"));

@@ -116,12 +116,13 @@ HttpResponse Actions::act(const HttpRequest& request) {
 }
 
 HttpResponse Actions::experiment(const HttpRequest& request) {
-    auto wish = decode_experiment(request.body);
-    if (!wish) return refuse(wish.error());
-    const std::string fault = text_of(*wish, "fault");
-    const std::string what = fault.empty() ? text_of(*wish, "kind") : fault;
-    return begin(request, {"experiment", what + " was asked for in the console", *wish}, 201,
-                 [this, wish = *wish](SupervisorClient::Done done) { supervisor_.experiment(wish, std::move(done)); });
+    auto asked = decode_experiment(request.body);
+    if (!asked) return refuse(asked.error());
+    const std::string fault = text_of(*asked, "fault");
+    const std::string what = fault.empty() ? text_of(*asked, "kind") : fault;
+    return begin(
+        request, {"experiment", what + " was asked for in the console", *asked}, 201,
+        [this, asked = *asked](SupervisorClient::Done done) { supervisor_.experiment(asked, std::move(done)); });
 }
 
 HttpResponse Actions::stop_experiment(const HttpRequest& request) {

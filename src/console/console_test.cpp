@@ -48,10 +48,10 @@ public:
                           {"why_no_tests", nullptr},
                           {"runs", json::array{run()}}});
     }
-    void experiment(const json::object& wish, Done done) override {
-        asked_ = json::serialize(wish);
-        wish.at("kind") == "test" ? done(base::fail(base::ErrorCode::busy, "one is at work"))
-                                  : done(json::object{{"run", run()}});
+    void experiment(const json::object& asked, Done done) override {
+        asked_ = json::serialize(asked);
+        asked.at("kind") == "test" ? done(base::fail(base::ErrorCode::busy, "one is at work"))
+                                   : done(json::object{{"run", run()}});
     }
     void stop_experiment(Done done) override { done(json::object{{"run", run()}}); }
     static json::object run() {

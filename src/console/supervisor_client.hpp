@@ -50,7 +50,7 @@ public:
     // Faults, soaks and named tests: what can be done and was done; a new one, by the members of the supervisor's
     // operation `experiment`; the end of the one that is at work.
     virtual void experiments(Done done) = 0;
-    virtual void experiment(const boost::json::object& wish, Done done) = 0;
+    virtual void experiment(const boost::json::object& asked, Done done) = 0;
     virtual void stop_experiment(Done done) = 0;
 };
 

@@ -242,8 +242,8 @@ void SupervisorSocket::experiments(Done done) {
     ask({{"op", "experiments"}}, done);
 }
 
-void SupervisorSocket::experiment(const json::object& wish, Done done) {
-    json::object request = wish;
+void SupervisorSocket::experiment(const json::object& asked, Done done) {
+    json::object request = asked;
     request["op"] = "experiment";
     ask(request, done);
 }

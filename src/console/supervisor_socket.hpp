@@ -67,7 +67,7 @@ public:
     void bootstrap(const std::vector<MeshSpec>& meshes, Done done) override;
     void log(const std::string& node, std::uint64_t lines, Done done) override;
     void experiments(Done done) override;
-    void experiment(const boost::json::object& wish, Done done) override;
+    void experiment(const boost::json::object& asked, Done done) override;
     void stop_experiment(Done done) override;
 
 private:

@@ -13,7 +13,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 #include "wire/addr.hpp"
 
 namespace grapevine::io {

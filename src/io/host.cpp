@@ -78,7 +78,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
     : runtime_(runtime),
       listener_(listener),
       telemetry_(config.telemetry),
-      law_watch_(runtime, ledger_, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr, [this] { touch(); }),
+      leak_watch_(runtime, ledger_, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr, [this] { touch(); }),
       health_([this] { touch(); }),
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
@@ -302,7 +302,7 @@ void Host::finish_turn() {
         if (const auto due = stack_->next_deadline(); due && *due <= now()) stack_->on_deadline(now());
     sample_load();
     judge_lag();
-    law_watch_.check();
+    leak_watch_.check();
     if (budget_)  // Of a mesh node.
         mesh_health_.check(*stack_, health_, now());
     open_side_sockets();
@@ -318,7 +318,7 @@ void Host::finish_turn() {
 }
 
 std::optional<stack::Event> Host::next_event() {
-    auto event = law_watch_.poll_event();
+    auto event = leak_watch_.poll_event();
     return event ? std::move(event) : stack_->poll_event();
 }
 
@@ -329,7 +329,7 @@ bool Host::report_events() {
         auto event = next_event();
         if (!event) break;
         ++reported;
-        judge_laws(health_, *event, now());
+        judge_leaks(health_, *event, now());
         if (std::holds_alternative<stack::DirectoryChanged>(*event)) relays_->refresh();
         note_flow(*this, *event);
         listener_.on_event(*event);

@@ -29,7 +29,7 @@
 #include "io/net/side_sockets.hpp"
 #include "io/net/udp_socket.hpp"
 #include "io/relay/node_relays.hpp"
-#include "io/telemetry/law_watch.hpp"
+#include "io/telemetry/leak_watch.hpp"
 #include "io/telemetry/load_sampler.hpp"
 #include "io/telemetry/node_telemetry.hpp"
 #include "stack/mesh_health.hpp"
@@ -100,7 +100,7 @@ public:
     // Without those of the stack.
     [[nodiscard]] std::vector<stack::Figure> own_figures() const;
     [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
-    [[nodiscard]] const LawWatch& law_watch() const { return law_watch_; }
+    [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
     // What is wrong with this node: raised and cleared by whoever at the edge can tell, at any time on the loop's
     // thread. The host logs what begins and ends, and tells its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
@@ -166,7 +166,7 @@ private:
     std::optional<wire::Load> budget_;  // Of a mesh node.
     base::Duration load_interval_{};
     telemetry::Ledger ledger_;
-    LawWatch law_watch_;
+    LeakWatch leak_watch_;
     telemetry::HealthBoard health_;  // Its news make a turn.
     stack::MeshHealth mesh_health_;
     base::Rng rng_;

@@ -106,7 +106,7 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
     EXPECT_TRUE(run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
     EXPECT_GT(figure(*client.host, "udp.datagrams_sent"), 4 * figure(*client.host, "udp.trains_sent"))
-        << "trains are sent as trains";
+        << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
     client.host->touch();
     EXPECT_TRUE(run_until(runtime, [&] { return server.close_text == "enough"; }));

@@ -22,6 +22,8 @@ constexpr std::size_t kResetBytesMin = NGTCP2_MIN_STATELESS_RESET_RANDLEN + NGTC
 // A reset looks like an ordinary short packet; more bytes would hide nothing better.
 constexpr std::size_t kResetBytesMax = 43;
 constexpr base::Duration kTokenLifetime = base::Duration(std::chrono::seconds(10));
+constexpr base::RateLimit kAnswerRate{100, 100};
+constexpr base::RateLimit kRetryRate{5000, 256};
 
 // RFC 9000 section 17.2.4. Such a client has our reset token. Without a reset it would take the connection for a good
 // one until its idle timeout: it is ready when it has heard us, and we may have ended before we heard it.
@@ -121,7 +123,7 @@ void Endpoint::Impl::answer_version(const ReceivedPacket& packet, const ngtcp2_v
         ++shared_.counters.dropped_malformed;
         return;
     }
-    if (!versions_.take(now)) {
+    if (!versions_.take(kAnswerRate, now)) {
         ++shared_.counters.dropped_rate_limit;
         return;
     }
@@ -137,7 +139,7 @@ void Endpoint::Impl::answer_version(const ReceivedPacket& packet, const ngtcp2_v
 }
 
 void Endpoint::Impl::answer_retry(const ReceivedPacket& packet, const ngtcp2_pkt_hd& header, base::TimePoint now) {
-    if (!retries_.take(now)) {
+    if (!retries_.take(kRetryRate, now)) {
         ++shared_.counters.dropped_rate_limit;
         return;
     }
@@ -161,7 +163,7 @@ void Endpoint::Impl::answer_retry(const ReceivedPacket& packet, const ngtcp2_pkt
 void Endpoint::Impl::answer_reset(const ReceivedPacket& packet, const Cid& cid, base::TimePoint now) {
     const std::size_t size = std::min(packet.payload.size() - 1, kResetBytesMax);
     if (size < kResetBytesMin) return;
-    if (!resets_.take(now)) {
+    if (!resets_.take(kAnswerRate, now)) {
         ++shared_.counters.dropped_rate_limit;
         return;
     }

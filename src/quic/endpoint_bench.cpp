@@ -74,7 +74,7 @@ void BM_OneStream(benchmark::State& state) {
         const Host::StreamKey key{server.connected(), stream};
         if (!world.run([&] { return server.received[key].fin; }, 600s))
             state.SkipWithError("the transfer did not finish");
-        state.counters["packets_per_train_max"] = static_cast<double>(world.largest_train);
+        state.counters["packets_per_batch_max"] = static_cast<double>(world.largest_batch);
         state.counters["virtual_s"] = std::chrono::duration<double>(world.now.time_since_epoch()).count() - 1000;
     }
     state.SetBytesProcessed(static_cast<std::int64_t>(kBytes) * state.iterations());

@@ -6,20 +6,9 @@
 #include "base/assert.hpp"
 
 namespace grapevine::quic {
-namespace {
-
-constexpr base::Duration kAnswerInterval = base::Duration(std::chrono::milliseconds(10));
-constexpr std::uint64_t kAnswerBurst = 100;
-constexpr base::Duration kRetryInterval = base::Duration(std::chrono::microseconds(200));
-constexpr std::uint64_t kRetryBurst = 256;
-
-}  // namespace
 
 Endpoint::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger)
-    : shared_(config, key, rng, ledger),
-      resets_(kAnswerBurst, kAnswerInterval),
-      versions_(kAnswerBurst, kAnswerInterval),
-      retries_(kRetryBurst, kRetryInterval) {}
+    : shared_(config, key, rng, ledger) {}
 
 Endpoint::Impl::~Impl() {
     connections_.clear();  // Before what they share.
@@ -278,7 +267,7 @@ void Endpoint::Impl::forget(ConnectionRef ref) {
 void Endpoint::Impl::flush(base::TimePoint now, const TransmitSink& sink) {
     now = clamp(now);
     if (dirty_.empty() && answers_.empty()) return;
-    PacketBatch batch(sink, shared_.counters, train_buffer_);
+    PacketBatch batch(sink, shared_.counters, batch_buffer_);
     for (const Answer& answer : std::exchange(answers_, {}))
         batch.add(answer.packet, answer.destination);
     // By index: a connection that ends here is marked again, as what lingers of it.
@@ -298,7 +287,7 @@ void Endpoint::Impl::flush_data(base::TimePoint now, const TransmitSink& sink) {
         return true;
     });
     if (ready.empty()) return;
-    PacketBatch batch(sink, shared_.counters, train_buffer_);
+    PacketBatch batch(sink, shared_.counters, batch_buffer_);
     for (const ConnectionRef ref : ready)
         flush_one(ref, batch, now);
     batch.send();

@@ -7,11 +7,11 @@
 #include <memory>
 #include <vector>
 
+#include "base/token_bucket.hpp"
 #include "quic/closed_connection.hpp"
 #include "quic/connection.hpp"
 #include "quic/deadlines.hpp"
 #include "quic/endpoint.hpp"
-#include "quic/rate_limit.hpp"
 #include "quic/shared.hpp"
 
 namespace grapevine::quic {
@@ -89,11 +89,11 @@ private:
     Deadlines deadlines_;
     std::vector<ConnectionRef> dirty_;
     std::vector<Answer> answers_;
-    PacketBatchBuffer train_buffer_;
+    PacketBatchBuffer batch_buffer_;
     std::size_t handshakes_ = 0;  // Incoming and unfinished.
-    RateLimit resets_;
-    RateLimit versions_;
-    RateLimit retries_;
+    base::TokenBucket resets_;
+    base::TokenBucket versions_;
+    base::TokenBucket retries_;
 };
 
 }  // namespace grapevine::quic

@@ -45,8 +45,8 @@ TEST(Streams, TenMegabytesBothWaysWithLossAndReordering) {
     EXPECT_TRUE((pair.server.received[{pair.back, stream}].data == up));
     EXPECT_TRUE((pair.client.received[{pair.there, StreamRef{3}}].data == down));
     EXPECT_GT(pair.client.endpoint->stats(pair.there)->packets_lost, 0U);
-    EXPECT_GT(pair.world.largest_train, 10U) << "bulk data travels in trains";
-    EXPECT_LE(pair.world.largest_train, 64U);
+    EXPECT_GT(pair.world.largest_batch, 10U) << "bulk data travels in batches";
+    EXPECT_LE(pair.world.largest_batch, 64U);
 }
 
 TEST(Streams, TwentyStreamsAtOnceShareTheConnection) {

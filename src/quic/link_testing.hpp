@@ -104,7 +104,7 @@ public:
     base::TimePoint now{base::Duration(std::chrono::seconds(1000))};
     std::vector<std::unique_ptr<Host>> hosts;
     std::uint64_t datagrams = 0;
-    std::size_t largest_train = 0;
+    std::size_t largest_batch = 0;
     // Sees every datagram sent; false swallows it.
     std::function<bool(const Host& from, const base::SocketAddr& to, base::ByteView payload)> filter;
 
@@ -233,7 +233,7 @@ inline void World::inject(const base::SocketAddr& from, const base::SocketAddr& 
 inline void World::send(Host& host, const Transmit& transmit) {
     base::ByteView rest = transmit.payload;
     const std::size_t segment = transmit.segment_bytes == 0 ? rest.size() : transmit.segment_bytes;
-    largest_train = std::max(largest_train, (rest.size() + segment - 1) / segment);
+    largest_batch = std::max(largest_batch, (rest.size() + segment - 1) / segment);
     while (!rest.empty()) {
         const base::ByteView piece = rest.first(std::min(segment, rest.size()));
         rest = rest.subspan(piece.size());

@@ -10,7 +10,6 @@
 #include "quic/dial.hpp"
 #include "quic/event_queue.hpp"
 #include "quic/packet_batch.hpp"
-#include "quic/rate_limit.hpp"
 #include "quic/secrets.hpp"
 #include "quic/streams.hpp"
 #include "quic/tls.hpp"
@@ -137,18 +136,6 @@ TEST(Deadlines, TheEarliestIsDueFirst) {
     deadlines.set(ConnectionRef{1}, a, std::nullopt);
     deadlines.set(ConnectionRef{2}, b, std::nullopt);
     EXPECT_EQ(deadlines.next(), std::nullopt);
-}
-
-TEST(RateLimit, ABurstThenOnePerInterval) {
-    RateLimit limit(3, 10ms);
-    int taken = 0;
-    for (int i = 0; i < 10; ++i)
-        taken += limit.take(kStart) ? 1 : 0;
-    EXPECT_EQ(taken, 3);
-    EXPECT_FALSE(limit.take(kStart + 9ms));
-    EXPECT_TRUE(limit.take(kStart + 10ms));
-    EXPECT_FALSE(limit.take(kStart + 11ms));
-    EXPECT_TRUE(limit.take(kStart + 1h));
 }
 
 TEST(EventQueue, JoinsPiecesOfOneStreamOnly) {

@@ -94,7 +94,7 @@ OpenSpan ConnectionSpans::failed(const quic::Closed& event, const Known& known, 
 
 OpenSpan ConnectionSpans::refused(const quic::Closed& event, base::TimePoint now) {
     if (!wants()) return {};
-    if (!refused_limit_.take(now)) {
+    if (!refused_limit_.take(kRefusedRate, now)) {
         ++refused_untold_;
         return {};
     }

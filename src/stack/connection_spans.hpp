@@ -4,8 +4,8 @@
 // node made of the new connection; mesh.peer.connect_failed one that came to nothing; mesh.peer.disconnected what the
 // node did about an end, with its real reason. Without a recorder each call costs a branch.
 //
-// A handshake that somebody else began and that failed is told too, but at most kRefusedBurst at once and then one in
-// kRefusedInterval; the rest are only counted. Whoever sends bad Initials may choose their rate and the addresses that
+// A handshake that somebody else began and that failed is told too, but at most at the rate of kRefusedRate;
+// the rest are only counted. Whoever sends bad Initials may choose their rate and the addresses that
 // they claim; the records of the exporter, which the oldest leave first, are kept for what the node itself did. Waiting
 // for a proven address would be no bound (an attacker has one, too) and would hide the commonest mistakes: a client
 // without a protocol in common fails on its first packet.
@@ -23,9 +23,9 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "base/token_bucket.hpp"
 #include "node/node.hpp"
 #include "quic/endpoint.hpp"
-#include "quic/rate_limit.hpp"
 #include "telemetry/catalogue.hpp"
 #include "telemetry/recorder.hpp"
 
@@ -36,8 +36,7 @@ public:
     // Connections followed at a time, as many as the endpoint holds; of more the end is not told.
     static constexpr std::size_t kConnectionsMax = 4096;
     // Guesses: all that a person reads, and at most 60 a minute of 2048 records (RecorderConfig::spans_max).
-    static constexpr std::uint64_t kRefusedBurst = 16;
-    static constexpr base::Duration kRefusedInterval = std::chrono::seconds(1);
+    static constexpr base::RateLimit kRefusedRate{1, 16};
 
     // `recorder` may be null; all outlive this.
     ConnectionSpans(telemetry::Recorder* recorder, const node::Node& node, const quic::Endpoint& endpoint)
@@ -76,7 +75,7 @@ private:
     const node::Node& node_;
     const quic::Endpoint& endpoint_;
     std::map<quic::ConnectionRef, Known> known_;
-    quic::RateLimit refused_limit_{kRefusedBurst, kRefusedInterval};
+    base::TokenBucket refused_limit_;
     std::uint64_t refused_untold_ = 0;
 };
 

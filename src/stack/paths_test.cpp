@@ -339,10 +339,10 @@ TEST_F(PathsTest, AProbeAtTheEndOfATrainOfPacketsIsRead) {
             if (figure.name == "paths.dropped_stranger") return figure.value;
         return std::uint64_t{0};
     };
-    base::Bytes train(2 * 1200, 0x40);
+    base::Bytes batch(2 * 1200, 0x40);
     const base::Bytes probe = wire::encode(wire::PathProbe{}, wire::ProbeKey{});
-    train.insert(train.end(), probe.begin(), probe.end());
-    cluster_.stack(a_).on_datagram({{}, cluster_.member(b_).addr, quic::Ecn::not_ect, train, 1200}, cluster_.now());
+    batch.insert(batch.end(), probe.begin(), probe.end());
+    cluster_.stack(a_).on_datagram({{}, cluster_.member(b_).addr, quic::Ecn::not_ect, batch, 1200}, cluster_.now());
     EXPECT_EQ(dropped(), 1U);
 }
 

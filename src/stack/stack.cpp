@@ -76,7 +76,7 @@ void Stack::flush(base::TimePoint now, const std::function<void(const quic::Tran
     impl_->ledger_.set_now(now);
     impl_->flush(now, sink);
     impl_->note_in_hand(now);
-    impl_->check_laws(now);
+    impl_->check_leaks(now);
 }
 
 void Stack::flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink) {
@@ -246,8 +246,8 @@ const telemetry::Ledger& Stack::ledger() const {
 telemetry::Allowances Stack::allowances() const {
     return impl_->allowances();
 }
-const telemetry::Laws& Stack::laws() const {
-    return impl_->laws_;
+const telemetry::LeakLimits& Stack::leak_limits() const {
+    return impl_->leak_limits_;
 }
 
 }  // namespace grapevine::stack

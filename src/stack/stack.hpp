@@ -168,7 +168,7 @@ public:
     [[nodiscard]] const telemetry::Ledger& ledger() const;
     // What the laws allow at this moment to each kind that the stack makes; and how they were kept.
     [[nodiscard]] telemetry::Allowances allowances() const;
-    [[nodiscard]] const telemetry::Laws& laws() const;
+    [[nodiscard]] const telemetry::LeakLimits& leak_limits() const;
 
 private:
     class Impl;

@@ -431,7 +431,7 @@ std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
     if (sessions_) deadline = base::earliest(deadline, sessions_->next_deadline());
     deadline = base::earliest(deadline, byte_streams_.next_deadline());
     deadline = base::earliest(deadline, payload_streams_.next_deadline());
-    deadline = base::earliest(deadline, laws_.next_deadline());
+    deadline = base::earliest(deadline, leak_limits_.next_deadline());
     if (!work_.empty()) deadline = base::earliest(deadline, std::optional(now_ + node::kWorkPause));
     return base::earliest(deadline, leave_deadline());
 }

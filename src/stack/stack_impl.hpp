@@ -93,8 +93,8 @@ public:
     [[nodiscard]] bool on_discovery_event(const quic::Event& event);
     void send_probes(const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::vector<base::SocketAddr> ways_to(const base::EndpointId& peer) const;
-    // stack_laws.cpp: at most one check in Laws::kCheckEvery, on whatever wake-up there is.
-    void check_laws(base::TimePoint now);
+    // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
+    void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
 
     Config config_;
@@ -131,7 +131,7 @@ public:
     PeerHistory peer_history_;
     std::map<quic::ConnectionRef, telemetry::Life> app_;
     std::uint64_t app_dropped_ = 0;  // Incoming ones beyond kAppConnectionsMax.
-    telemetry::Laws laws_;
+    telemetry::LeakLimits leak_limits_;
     TwinSilence silence_;
     std::deque<Event> events_;
     std::vector<base::SocketAddr> addrs_;

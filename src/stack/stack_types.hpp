@@ -15,7 +15,7 @@
 #include "delivery/publication_types.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
-#include "telemetry/laws.hpp"
+#include "telemetry/leak_limits.hpp"
 #include "telemetry/recorder.hpp"
 #include "wire/addr.hpp"
 #include "wire/digest.hpp"
@@ -47,8 +47,8 @@ using node::WatchLied;
 using node::WatchSource;
 using node::WatchSourceChanged;
 // More of something lives, or lives longer, than the law of its kind in the ledger allows; and it does no more.
-using telemetry::LawBroken;
-using telemetry::LawKept;
+using telemetry::LimitExceeded;
+using telemetry::LimitKept;
 
 struct Config {
     quic::Config quic;                        // `alpns` holds the application's own; the stack adds gossip and mesh.
@@ -118,7 +118,7 @@ using ByteStreamEvent = std::variant<StreamBytes, StreamRoom, StreamOver>;
 
 using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
                            MeshNeighborChanged, TopicReceived, AdmissionNews, RevocationsLearned, TicketReplaced,
-                           AuthoritiesChanged, LawBroken, LawKept, TopicFlow, DeliveryReport, FabricReport,
+                           AuthoritiesChanged, LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport,
                            PublicationReport, WatchReport, ByteStreamEvent, AppEvent>;
 
 // The report of this kind in an event, or null; const if the event is.

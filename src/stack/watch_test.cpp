@@ -59,7 +59,7 @@ public:
     bool laws_kept(std::size_t index) {
         const auto& events = member(index).events;
         return std::none_of(events.begin(), events.end(),
-                            [](const Event& e) { return std::holds_alternative<LawBroken>(e); });
+                            [](const Event& e) { return std::holds_alternative<LimitExceeded>(e); });
     }
 };
 

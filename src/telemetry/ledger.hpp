@@ -1,7 +1,7 @@
 #pragma once
 
 // The ledger of everything that lives: each long-lived thing is counted at birth and at end, by kind, and the ledger
-// knows how old the oldest one is. laws.hpp states what may live.
+// knows how old the oldest one is. leak_limits.hpp states what may live.
 //
 // 1. Born minus ended equals alive, by construction: only a Life, a member of the thing itself, is ever counted.
 // 2. The lives of a kind form a list in the order of their births: birth, end and the oldest cost O(1), and a life
@@ -60,7 +60,7 @@ enum class Kind : std::uint8_t {
 inline constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::count_);
 
 std::string_view name(Kind kind);
-// What may live of it (laws.hpp), in a few words, at most 26 characters.
+// What may live of it (leak_limits.hpp), in a few words, at most 26 characters.
 std::string_view law(Kind kind);
 
 struct Tally {

@@ -25,7 +25,7 @@ inline constexpr std::size_t kControlAnswerMax = 16U * 1024U * 1024U;  // Bytes 
 inline constexpr std::string_view kControlSocketName = "control.sock";
 inline constexpr std::string_view kSupervisorSocketName = "supervisor.sock";
 
-// Who listens in a directory; both have the same manners (control_server.hpp).
+// Who listens in a directory; both have the same behaviour (control_server.hpp).
 enum class ControlPeer : std::uint8_t { node, supervisor };
 
 class ControlClient {

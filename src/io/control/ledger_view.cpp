@@ -7,7 +7,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "io/control/json.hpp"
-#include "io/telemetry/law_watch.hpp"
+#include "io/telemetry/leak_watch.hpp"
 #include "io/telemetry/process_ledger.hpp"
 
 namespace grapevine::io {
@@ -32,7 +32,7 @@ struct Judged {
 
 Judged judged(const Host& host, const telemetry::Allowances& stack, const telemetry::Allowances& edge, Kind kind) {
     return {edge[kind] ? edge[kind] : stack[kind],
-            host.stack().laws().is_broken(kind) || host.law_watch().laws().is_broken(kind)};
+            host.stack().leak_limits().is_broken(kind) || host.leak_watch().leak_limits().is_broken(kind)};
 }
 
 json::object row(Kind kind, const telemetry::Count& count, const Judged& law, base::TimePoint now) {
@@ -68,21 +68,21 @@ json::object ledger_object(const telemetry::Census& census) {
 }
 
 std::string encode_ledger(const Host& host) {
-    const telemetry::Census census = host.law_watch().census();
+    const telemetry::Census census = host.leak_watch().census();
     const telemetry::Allowances stack = host.stack().allowances();
-    const telemetry::Allowances edge = host.law_watch().allowances();
+    const telemetry::Allowances edge = host.leak_watch().allowances();
     json::array kinds;
     for (std::size_t i = 0; i < telemetry::kKinds; ++i) {
         const auto kind = static_cast<Kind>(i);
         kinds.emplace_back(row(kind, census[i], judged(host, stack, edge, kind), host.now()));
     }
-    return json::serialize(
-        json::object{{"ok", true},
-                     {"name", host.stack().node().own_name()},
-                     {"kinds", std::move(kinds)},
-                     {"laws_broken", host.stack().laws().broken() + host.law_watch().laws().broken()},
-                     {"laws_broken_ever", host.stack().laws().broken_ever() + host.law_watch().laws().broken_ever()},
-                     {"kernel", kernel_object()}});
+    return json::serialize(json::object{
+        {"ok", true},
+        {"name", host.stack().node().own_name()},
+        {"kinds", std::move(kinds)},
+        {"laws_broken", host.stack().leak_limits().broken() + host.leak_watch().leak_limits().broken()},
+        {"laws_broken_ever", host.stack().leak_limits().broken_ever() + host.leak_watch().leak_limits().broken_ever()},
+        {"kernel", kernel_object()}});
 }
 
 }  // namespace grapevine::io

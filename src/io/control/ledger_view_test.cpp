@@ -21,8 +21,8 @@ class LedgerViewTest : public ControlledNode {
 protected:
     void on_event(stack::Event& event) override {
         ControlledNode::on_event(event);
-        if (std::holds_alternative<stack::LawBroken>(event)) ++broken_;
-        if (std::holds_alternative<stack::LawKept>(event)) ++kept_;
+        if (std::holds_alternative<stack::LimitExceeded>(event)) ++broken_;
+        if (std::holds_alternative<stack::LimitKept>(event)) ++kept_;
     }
 
     std::map<std::string, object> rows(ControlClient& client) {

@@ -128,7 +128,7 @@ void fill_law(json::object& out, telemetry::Kind kind) {
     out["law"] = telemetry::law(kind);
 }
 
-void fill(json::object& out, const stack::LawBroken& event, const stack::Stack&) {
+void fill(json::object& out, const stack::LimitExceeded& event, const stack::Stack&) {
     out["event"] = "law_broken";
     fill_law(out, event.kind);
     out["alive"] = event.alive;
@@ -137,7 +137,7 @@ void fill(json::object& out, const stack::LawBroken& event, const stack::Stack&)
     if (event.allowed.age_max) out["oldest_limit_ms"] = json_ms(*event.allowed.age_max);
 }
 
-void fill(json::object& out, const stack::LawKept& event, const stack::Stack&) {
+void fill(json::object& out, const stack::LimitKept& event, const stack::Stack&) {
     out["event"] = "law_kept";
     fill_law(out, event.kind);
     out["broken_for_ms"] = json_ms(event.broken_for);
@@ -264,7 +264,7 @@ std::string encode_status(Host& host, const NodeRecord& record, const ControlSer
                      {"faults", array_of(faults != nullptr ? faults->active() : std::vector<ActiveFault>(),
                                          [&](const ActiveFault& fault) { return fault_object(fault, host.now()); })},
                      {"figures", std::move(figures)},
-                     {"ledger", ledger_object(host.law_watch().census())},
+                     {"ledger", ledger_object(host.leak_watch().census())},
                      {"control", control_object(server)}});
 }
 

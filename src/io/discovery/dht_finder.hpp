@@ -12,7 +12,7 @@
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
 #include "io/discovery/finder.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 #include "io/net/udp_socket.hpp"
 #include "paths/dht.hpp"
 #include "wire/addr.hpp"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "io/discovery/finder.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 #include "wire/dns.hpp"
 
 namespace grapevine::io {

@@ -13,7 +13,7 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 #include "wire/addr.hpp"
 
 namespace grapevine::io {

@@ -55,15 +55,15 @@ const base::EndpointId* FaultyNetwork::relayed(const base::SocketAddr& addr) con
     return peer != nullptr ? &peer->peer : nullptr;
 }
 
-void FaultyNetwork::receive(const quic::ReceivedDatagram& train) {
+void FaultyNetwork::receive(const quic::ReceivedDatagram& batch) {
     if (runtime_.now() - looked_at_ >= kLookEvery) look();
-    faults_.receive(train, relayed(train.remote), runtime_.now(), received_);
+    faults_.receive(batch, relayed(batch.remote), runtime_.now(), received_);
     arm();
 }
 
-void FaultyNetwork::send(const quic::Transmit& train) {
+void FaultyNetwork::send(const quic::Transmit& batch) {
     if (runtime_.now() - looked_at_ >= kLookEvery) look();
-    faults_.send(train, relayed(train.remote), runtime_.now(), sent_);
+    faults_.send(batch, relayed(batch.remote), runtime_.now(), sent_);
     arm();
 }
 

@@ -33,8 +33,8 @@ public:
     void remove(PacketFaults::Id id);
     [[nodiscard]] bool has_rules() const { return faults_.has_rules(); }
 
-    void receive(const quic::ReceivedDatagram& train);
-    void send(const quic::Transmit& train);
+    void receive(const quic::ReceivedDatagram& batch);
+    void send(const quic::Transmit& batch);
 
 private:
     void look();

@@ -84,18 +84,18 @@ std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rule
     return delay;
 }
 
-template <typename Train, typename Sink>
-void PacketFaults::pass(Way way, const Train& train, const base::EndpointId* relayed, base::TimePoint now,
+template <typename Batch, typename Sink>
+void PacketFaults::pass(Way way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
                         const Sink& sink) {
-    const Place place{train.remote, relayed};
+    const Place place{batch.remote, relayed};
     const std::vector<Rule*> rules = rules_for(way, place, now);
-    if (rules.empty()) return sink(train);
+    if (rules.empty()) return sink(batch);
     const bool opens = way == Way::out && relayed == nullptr &&
                        any_firewall(rules, [](const Rule* rule) -> const auto& { return rule->what; });
-    const std::size_t segment = train.segment_bytes == 0 ? train.payload.size() : train.segment_bytes;
-    base::ByteView rest = train.payload;
+    const std::size_t segment = batch.segment_bytes == 0 ? batch.payload.size() : batch.segment_bytes;
+    base::ByteView rest = batch.payload;
     do {  // An empty datagram is one, too.
-        Train piece = train;
+        Batch piece = batch;
         piece.payload = rest.first(std::min(segment, rest.size()));
         piece.segment_bytes = 0;
         rest = rest.subspan(piece.payload.size());
@@ -104,7 +104,7 @@ void PacketFaults::pass(Way way, const Train& train, const base::EndpointId* rel
             ++(way == Way::in ? counters_.dropped_in : counters_.dropped_out);
             continue;
         }
-        if (opens) note_flow(train.remote, now);
+        if (opens) note_flow(batch.remote, now);
         if (*delay == base::Duration::zero())
             sink(piece);
         else
@@ -113,14 +113,14 @@ void PacketFaults::pass(Way way, const Train& train, const base::EndpointId* rel
     } while (!rest.empty());
 }
 
-void PacketFaults::receive(const quic::ReceivedDatagram& train, const base::EndpointId* relayed, base::TimePoint now,
+void PacketFaults::receive(const quic::ReceivedDatagram& batch, const base::EndpointId* relayed, base::TimePoint now,
                            const ReceiveSink& sink) {
-    pass(Way::in, train, relayed, now, sink);
+    pass(Way::in, batch, relayed, now, sink);
 }
 
-void PacketFaults::send(const quic::Transmit& train, const base::EndpointId* relayed, base::TimePoint now,
+void PacketFaults::send(const quic::Transmit& batch, const base::EndpointId* relayed, base::TimePoint now,
                         const SendSink& sink) {
-    pass(Way::out, train, relayed, now, sink);
+    pass(Way::out, batch, relayed, now, sink);
 }
 
 void PacketFaults::keep(Late late, base::TimePoint until) {

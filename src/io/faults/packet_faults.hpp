@@ -11,7 +11,7 @@
 //  3. A firewall drops what comes in from where nothing was sent in the last kFlowLifetime, as long as it stands: what
 //     left before it began does not count. Relays are reached by connections of this node, so they pass.
 //  4. A flapping rule is in force for `down`, then not for `up`, `cycles` times, and never again.
-//  5. Trains (GSO, GRO) are taken apart where a rule concerns them, since each datagram has a fate of its own.
+//  5. Batches (GSO, GRO) are taken apart where a rule concerns them, since each datagram has a fate of its own.
 //  6. Late datagrams wait, at most kWaitingBytesMax; beyond it the newest are dropped. Those that wait when the last
 //     rule ends leave at once.
 
@@ -86,11 +86,11 @@ public:
     [[nodiscard]] std::set<base::EndpointId> named_peers() const;
     void learn(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs);
 
-    // A train passes on as it is, in pieces, later by release(), or not at all. `relayed`: the peer, where the remote
+    // A batch passes on as it is, in pieces, later by release(), or not at all. `relayed`: the peer, where the remote
     // address stands for one behind a relay; null for all others.
-    void receive(const quic::ReceivedDatagram& train, const base::EndpointId* relayed, base::TimePoint now,
+    void receive(const quic::ReceivedDatagram& batch, const base::EndpointId* relayed, base::TimePoint now,
                  const ReceiveSink& sink);
-    void send(const quic::Transmit& train, const base::EndpointId* relayed, base::TimePoint now, const SendSink& sink);
+    void send(const quic::Transmit& batch, const base::EndpointId* relayed, base::TimePoint now, const SendSink& sink);
     // Late ones that are due.
     void release(base::TimePoint now, const ReceiveSink& received, const SendSink& sent);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -116,8 +116,8 @@ private:
     // Its delay; absent: it is lost.
     std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Way way, const Place& place,
                                         base::TimePoint now);
-    template <typename Train, typename Sink>
-    void pass(Way way, const Train& train, const base::EndpointId* relayed, base::TimePoint now, const Sink& sink);
+    template <typename Batch, typename Sink>
+    void pass(Way way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now, const Sink& sink);
     void keep(Late late, base::TimePoint until);
     void note_flow(const base::SocketAddr& to, base::TimePoint now);
     [[nodiscard]] bool has_flow(const base::SocketAddr& from, base::TimePoint now) const;

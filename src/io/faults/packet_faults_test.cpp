@@ -24,7 +24,7 @@ base::EndpointId peer(std::uint8_t number) {
 const base::SocketAddr kOne = base::SocketAddr::v4(192, 0, 2, 1, 1000);
 const base::SocketAddr kTwo = base::SocketAddr::v4(192, 0, 2, 2, 1000);
 
-// What came through, as text; trains with their size of segment.
+// What came through, as text; batches with their size of segment.
 struct PacketFaultsTest : ::testing::Test {
     void receive(const base::SocketAddr& from, std::string_view payload, base::TimePoint now, std::size_t segment = 0,
                  const base::EndpointId* relayed = nullptr) {
@@ -57,7 +57,7 @@ TEST_F(PacketFaultsTest, APeerIsCutOffAtAllItsAddressesAndNobodyElseIs) {
     send(kOne, "one", at(1s));
     send(kTwo, "ab", at(1s), 1);
     EXPECT_EQ(in, Texts{"two"});
-    EXPECT_EQ(out, Texts{"ab..."}) << "a train that no rule concerns stays one";
+    EXPECT_EQ(out, Texts{"ab..."}) << "a batch that no rule concerns stays one";
     EXPECT_EQ(counters, (PacketFaultCounters{.dropped_in = 1, .dropped_out = 1}));
 
     const std::vector<base::SocketAddr> moved{kTwo};
@@ -95,13 +95,13 @@ TEST_F(PacketFaultsTest, EachDirectionCanBeLostAlone) {
 }
 
 TEST_F(PacketFaultsTest, AShareIsLostOfEachTrainAndTheSeedSaysWhich) {
-    const std::string train = "abcdefghijklmnopqrstuvwxyz";
+    const std::string batch = "abcdefghijklmnopqrstuvwxyz";
     const auto survivors = [&](std::uint32_t seed) {
         PacketFaults some(counters);
         some.add(1, {.loss = 0.5, .seed = seed}, at(0s));
         std::string all;
         for (int round = 0; round < 40; ++round)
-            some.receive({{}, kOne, {}, base::as_bytes(train), 1}, nullptr, at(1s), [&](const auto& datagram) {
+            some.receive({{}, kOne, {}, base::as_bytes(batch), 1}, nullptr, at(1s), [&](const auto& datagram) {
                 EXPECT_EQ(datagram.payload.size(), 1U);
                 all += base::to_text(datagram.payload);
             });

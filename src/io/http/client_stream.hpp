@@ -19,7 +19,7 @@
 #include "io/http/byte_stream.hpp"
 #include "io/http/http_client.hpp"
 #include "io/loop/runtime.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::io {

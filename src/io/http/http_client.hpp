@@ -28,7 +28,7 @@
 #include "io/http/http_client_answer.hpp"
 #include "io/http/tls_stream.hpp"
 #include "io/loop/runtime.hpp"
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 
 namespace grapevine::io {
 

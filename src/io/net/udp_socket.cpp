@@ -296,7 +296,7 @@ void UdpSocket::count_refused(int error, std::size_t datagrams) {
 }
 
 void UdpSocket::queue(const quic::Transmit& chunk) {
-    if (pending_.size() >= kPendingTrainsMax || pending_bytes_ + chunk.payload.size() > kPendingBytesMax) {
+    if (pending_.size() >= kPendingBatchesMax || pending_bytes_ + chunk.payload.size() > kPendingBytesMax) {
         counters_.dropped_queue += segments_of(chunk);
         return;
     }

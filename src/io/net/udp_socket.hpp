@@ -29,7 +29,7 @@ struct UdpCounters {
     std::uint64_t trains_sent = 0, datagrams_sent = 0, bytes_sent = 0;
     std::uint64_t trains_received = 0, datagrams_received = 0, bytes_received = 0;
     std::uint64_t reads = 0, sends = 0;     // System calls.
-    std::uint64_t deferred = 0;             // Trains that waited for the socket to become writable.
+    std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
     std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue.
     std::uint64_t dropped_too_large = 0;    // Larger than the path: lost probes of the path's size, mostly.
     std::uint64_t dropped_unreachable = 0;  // No route, no permission, network down.
@@ -58,7 +58,7 @@ public:
     static constexpr std::size_t kReceiveBudgetBytes = 1U << 20U;  // Per receive(): then others get their turn.
     static constexpr std::size_t kSegmentsMax = 64;                // UDP_MAX_SEGMENTS of older kernels.
     static constexpr std::size_t kBatchBytesMax = 65000;           // Below the 65,507 bytes of a UDP payload.
-    static constexpr std::size_t kPendingTrainsMax = 64;
+    static constexpr std::size_t kPendingBatchesMax = 64;
     static constexpr std::size_t kPendingBytesMax = 512U * 1024U;
     static constexpr int kKernelBufferBytes = 2 * 1024 * 1024;  // Asked for; the kernel grants up to its own limit.
 

@@ -211,7 +211,7 @@ TEST(UdpSocket, AFullSendQueueIsBoundedAndDrainsInOrder) {
     const UdpCounters& counters = a->counters();
     if (!a->blocked()) GTEST_SKIP() << "this kernel delivers on loopback before it counts";
     EXPECT_GT(counters.dropped_queue, 0U);
-    EXPECT_LE(counters.deferred, UdpSocket::kPendingTrainsMax);
+    EXPECT_LE(counters.deferred, UdpSocket::kPendingBatchesMax);
     Reader reader(*b);
     while (a->blocked()) {
         pollfd entry{a->fd(), POLLOUT, 0};

@@ -77,8 +77,9 @@ std::vector<stack::Figure> Host::own_figures() const {
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});
-    all.push_back({"ledger.laws_broken", stack_->laws().broken() + law_watch_.laws().broken()});
-    all.push_back({"ledger.laws_broken_ever", stack_->laws().broken_ever() + law_watch_.laws().broken_ever()});
+    all.push_back({"ledger.laws_broken", stack_->leak_limits().broken() + leak_watch_.leak_limits().broken()});
+    all.push_back(
+        {"ledger.laws_broken_ever", stack_->leak_limits().broken_ever() + leak_watch_.leak_limits().broken_ever()});
     all.push_back({"log.lines_suppressed", runtime_.log().suppressed()});
     all.push_back({"log.lines_lost", runtime_.log().lost()});
     const LoopLag& lag = runtime_.lag();

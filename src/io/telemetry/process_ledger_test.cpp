@@ -15,7 +15,7 @@
 
 #include "io/files/fd.hpp"
 #include "io/loop/runtime.hpp"
-#include "io/telemetry/law_watch.hpp"
+#include "io/telemetry/leak_watch.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -100,7 +100,7 @@ TEST(ProcessLedger, CountsADescriptorAsWhatItIsFor) {
 TEST(ProcessLedger, RoomForConnectionsIsLeftInTheLawsWhileItIsWanted) {
     Runtime runtime;
     telemetry::Ledger node;
-    const LawWatch laws(runtime, node, nullptr, [] {});
+    const LeakWatch laws(runtime, node, nullptr, [] {});
     const auto allowed = [&laws](Kind kind) { return laws.allowances()[kind]->alive_max; };
     constexpr std::array kinds = {Kind::descriptor, Kind::socket, Kind::watch, Kind::timer};
     std::array<std::uint64_t, kinds.size()> before{};

@@ -2,7 +2,7 @@
 
 // The supervisor's socket, supervisor.sock in the run directory: the operations of docs/supervisor.md on a cluster.
 //
-// Manners and limits are those of a node's control socket (io/control/control_server.hpp). While it listens it is
+// Behaviour and limits are those of a node's control socket (io/control/control_server.hpp). While it listens it is
 // registered (io/control/supervisor_registry.hpp). Nothing from outside becomes a path, an environment or an argument:
 // of a request only names that passed wire::parse_name and the list of types, and numbers, reach a NodeSpec; and only
 // what its own parser understood becomes a word of an experiment's command.

@@ -1,4 +1,4 @@
-#include "io/net/resolver.hpp"
+#include "io/net/host_resolver.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "io/telemetry/law_watch.hpp"
+#include "io/telemetry/leak_watch.hpp"
 
 #include <algorithm>
 #include <string>
@@ -42,15 +42,15 @@ telemetry::Count open_spans(const telemetry::Recorder& recorder, base::TimePoint
 
 }  // namespace
 
-LawWatch::LawWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
-                   std::function<void()> wake)
+LeakWatch::LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
+                     std::function<void()> wake)
     : runtime_(runtime), node_(node), recorder_(recorder), wake_(std::move(wake)) {}
 
-LawWatch::~LawWatch() {
+LeakWatch::~LeakWatch() {
     if (timer_) runtime_.cancel(*timer_);
 }
 
-telemetry::Census LawWatch::census() const {
+telemetry::Census LeakWatch::census() const {
     telemetry::Census all = process_census().census;
     telemetry::add(all, node_);
     telemetry::add(all, runtime_.ledger());
@@ -58,7 +58,7 @@ telemetry::Census LawWatch::census() const {
     return all;
 }
 
-telemetry::Allowances LawWatch::allowances() const {
+telemetry::Allowances LeakWatch::allowances() const {
     const ProcessCensus process = process_census();
     const std::uint64_t nodes = of(process.census, Kind::node).alive();
     telemetry::Allowances out;
@@ -75,37 +75,37 @@ telemetry::Allowances LawWatch::allowances() const {
     return out;
 }
 
-void LawWatch::check() {
-    if (!laws_.due(runtime_.now())) return;
-    std::vector<telemetry::LawChange> changes;
-    laws_.check(census(), allowances(), runtime_.now(), changes);
+void LeakWatch::check() {
+    if (!leak_limits_.due(runtime_.now())) return;
+    std::vector<telemetry::LimitChange> changes;
+    leak_limits_.check(census(), allowances(), runtime_.now(), changes);
     for (const auto& change : changes) {
-        const auto* broken = std::get_if<stack::LawBroken>(&change);
+        const auto* broken = std::get_if<stack::LimitExceeded>(&change);
         if (broken != nullptr && recorder_ != nullptr) telemetry::record(*recorder_, *broken);
         std::visit([this](const auto& event) { events_.emplace_back(event); }, change);
     }
     if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
-    if (!laws_.is_waiting()) return;
-    timer_ = runtime_.at(*laws_.next_deadline(), std::chrono::seconds(1), [this] {
+    if (!leak_limits_.is_waiting()) return;
+    timer_ = runtime_.at(*leak_limits_.next_deadline(), std::chrono::seconds(1), [this] {
         timer_.reset();
         wake_();
     });
 }
 
-std::optional<stack::Event> LawWatch::poll_event() {
+std::optional<stack::Event> LeakWatch::poll_event() {
     if (events_.empty()) return std::nullopt;
     stack::Event event = std::move(events_.front());
     events_.pop_front();
     return event;
 }
 
-void judge_laws(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now) {
-    if (const auto* broken = std::get_if<stack::LawBroken>(&event))
+void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now) {
+    if (const auto* broken = std::get_if<stack::LimitExceeded>(&event))
         health.raise(telemetry::HealthCode::law_broken, telemetry::name(broken->kind),
                      "this process holds more than it should: " + telemetry::describe(*broken) +
                          "; if that goes on, restart it and report the fault",
                      now);
-    if (const auto* kept = std::get_if<stack::LawKept>(&event))
+    if (const auto* kept = std::get_if<stack::LimitKept>(&event))
         health.clear(telemetry::HealthCode::law_broken, telemetry::name(kept->kind));
 }
 

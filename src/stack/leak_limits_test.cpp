@@ -9,7 +9,7 @@
 
 #include "stack/cluster_testing.hpp"
 #include "telemetry/catalogue.hpp"
-#include "telemetry/laws.hpp"
+#include "telemetry/leak_limits.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -18,23 +18,23 @@ using namespace base;
 using telemetry::Kind;
 using telemetry::Life;
 
-std::vector<LawBroken> broken(const TestCluster::Member& member) {
-    std::vector<LawBroken> all;
+std::vector<LimitExceeded> broken(const TestCluster::Member& member) {
+    std::vector<LimitExceeded> all;
     for (const Event& event : member.events)
-        if (const auto* law = std::get_if<LawBroken>(&event)) all.push_back(*law);
+        if (const auto* law = std::get_if<LimitExceeded>(&event)) all.push_back(*law);
     return all;
 }
 
-std::vector<LawKept> kept(const TestCluster::Member& member) {
-    std::vector<LawKept> all;
+std::vector<LimitKept> kept(const TestCluster::Member& member) {
+    std::vector<LimitKept> all;
     for (const Event& event : member.events)
-        if (const auto* law = std::get_if<LawKept>(&event)) all.push_back(*law);
+        if (const auto* law = std::get_if<LimitKept>(&event)) all.push_back(*law);
     return all;
 }
 
-std::string text(const std::vector<LawBroken>& laws) {
+std::string text(const std::vector<LimitExceeded>& laws) {
     std::string all;
-    for (const LawBroken& law : laws)
+    for (const LimitExceeded& law : laws)
         all += telemetry::describe(law) + "\n";
     return all;
 }
@@ -76,8 +76,8 @@ TEST_P(Leak, IsToldWithinAMinuteByTheNodeThatLeaksAlone) {
     const auto healed = kept(cluster.member(2));
     ASSERT_EQ(healed.size(), 1U);
     EXPECT_EQ(healed[0].kind, GetParam());
-    EXPECT_EQ(cluster.stack(2).laws().broken(), 0U);
-    EXPECT_EQ(cluster.stack(2).laws().broken_ever(), 1U);
+    EXPECT_EQ(cluster.stack(2).leak_limits().broken(), 0U);
+    EXPECT_EQ(cluster.stack(2).leak_limits().broken_ever(), 1U);
     for (const std::size_t healthy : {0U, 1U, 3U})
         EXPECT_TRUE(broken(cluster.member(healthy)).empty()) << text(broken(cluster.member(healthy)));
 }
@@ -130,7 +130,7 @@ TEST(LawsOfAStack, ABrokenLawIsASpan) {
     cluster.run_for(60s);
     const auto spans = recorder.take_spans(1000);
     EXPECT_EQ(std::count_if(spans.begin(), spans.end(),
-                            [](const auto& span) { return span.spec == &telemetry::spans::kLawBroken; }),
+                            [](const auto& span) { return span.spec == &telemetry::spans::kLimitExceeded; }),
               1);
 }
 
@@ -152,7 +152,7 @@ public:
         cluster_.restart(victim, {0});
         cluster_.run_for(15s);
     }
-    std::vector<LawBroken> alarms() {
+    std::vector<LimitExceeded> alarms() {
         for (std::size_t i = 0; i < kNodes; ++i)
             collect(i);
         return alarms_;
@@ -168,7 +168,7 @@ private:
     }
     TestCluster cluster_;
     Rng rng_;
-    std::vector<LawBroken> alarms_;
+    std::vector<LimitExceeded> alarms_;
 };
 
 TEST(LawsOfAStack, LongHealthyChurnIsSilent) {

@@ -81,14 +81,14 @@ telemetry::Allowances Stack::Impl::allowances() const {
     return out;
 }
 
-void Stack::Impl::check_laws(base::TimePoint now) {
-    if (!laws_.due(now)) return;
+void Stack::Impl::check_leaks(base::TimePoint now) {
+    if (!leak_limits_.due(now)) return;
     telemetry::Census census;
     telemetry::add(census, ledger_);
-    std::vector<telemetry::LawChange> changes;
-    laws_.check(census, allowances(), now, changes);
+    std::vector<telemetry::LimitChange> changes;
+    leak_limits_.check(census, allowances(), now, changes);
     for (const auto& change : changes) {
-        const auto* broken = std::get_if<LawBroken>(&change);
+        const auto* broken = std::get_if<LimitExceeded>(&change);
         if (broken != nullptr && config_.recorder != nullptr) telemetry::record(*config_.recorder, *broken);
         std::visit([this](const auto& event) { events_.emplace_back(event); }, change);
     }

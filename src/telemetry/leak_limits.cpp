@@ -1,4 +1,4 @@
-#include "telemetry/laws.hpp"
+#include "telemetry/leak_limits.hpp"
 
 #include <algorithm>
 
@@ -26,7 +26,7 @@ std::int64_t milliseconds(base::Duration duration) {
 
 }  // namespace
 
-std::string describe(const LawBroken& broken) {
+std::string describe(const LimitExceeded& broken) {
     std::string text(name(broken.kind));
     text += ": " + std::to_string(broken.alive) + " alive, at most " + std::to_string(broken.allowed.alive_max) +
             " allowed";
@@ -35,10 +35,10 @@ std::string describe(const LawBroken& broken) {
     return text + " (" + std::string(law(broken.kind)) + ")";
 }
 
-void record(Recorder& recorder, const LawBroken& broken) {
+void record(Recorder& recorder, const LimitExceeded& broken) {
     const std::uint64_t now = recorder.unix_ns();
     const auto lasting = static_cast<std::uint64_t>(std::max<base::Duration::rep>(broken.lasting.count(), 0));
-    OpenSpan span = recorder.begin_at(spans::kLawBroken, now > lasting ? now - lasting : now);
+    OpenSpan span = recorder.begin_at(spans::kLimitExceeded, now > lasting ? now - lasting : now);
     if (!span) return;
     span.set("kind", name(broken.kind)).set("law", law(broken.kind));
     span.set("alive", static_cast<std::int64_t>(broken.alive));
@@ -49,7 +49,8 @@ void record(Recorder& recorder, const LawBroken& broken) {
     recorder.end(std::move(span));
 }
 
-void Laws::check(const Census& census, const Allowances& allowances, base::TimePoint now, std::vector<LawChange>& out) {
+void LeakLimits::check(const Census& census, const Allowances& allowances, base::TimePoint now,
+                       std::vector<LimitChange>& out) {
     for (std::size_t i = 0; i < kKinds; ++i) {
         const auto kind = static_cast<Kind>(i);
         if (const auto& allowed = allowances[kind]) judge(kind, census[i], *allowed, now, out);
@@ -57,11 +58,11 @@ void Laws::check(const Census& census, const Allowances& allowances, base::TimeP
     plan(census, allowances, now);
 }
 
-void Laws::judge(Kind kind, const Count& count, const Allowance& allowed, base::TimePoint now,
-                 std::vector<LawChange>& out) {
+void LeakLimits::judge(Kind kind, const Count& count, const Allowance& allowed, base::TimePoint now,
+                       std::vector<LimitChange>& out) {
     State& state = states_[static_cast<std::size_t>(kind)];
     if (!breaks(count, allowed, now)) {
-        if (state.told) out.emplace_back(LawKept{kind, now - *state.told});
+        if (state.told) out.emplace_back(LimitKept{kind, now - *state.told});
         state = {};
         return;
     }
@@ -69,10 +70,10 @@ void Laws::judge(Kind kind, const Count& count, const Allowance& allowed, base::
     if (state.told || now < *state.since + kGrace) return;
     state.told = now;
     ++ever_;
-    out.emplace_back(LawBroken{kind, count.tally.alive(), allowed, age(count, now), now - *state.since});
+    out.emplace_back(LimitExceeded{kind, count.tally.alive(), allowed, age(count, now), now - *state.since});
 }
 
-void Laws::plan(const Census& census, const Allowances& allowances, base::TimePoint now) {
+void LeakLimits::plan(const Census& census, const Allowances& allowances, base::TimePoint now) {
     checked_ = true;
     waiting_ = false;
     due_ = now + kCheckEvery;
@@ -88,7 +89,7 @@ void Laws::plan(const Census& census, const Allowances& allowances, base::TimePo
     if (deadline_) due_ = std::min(due_, *deadline_);
 }
 
-std::size_t Laws::broken() const {
+std::size_t LeakLimits::broken() const {
     return static_cast<std::size_t>(
         std::count_if(states_.begin(), states_.end(), [](const State& state) { return state.told.has_value(); }));
 }

@@ -1,4 +1,4 @@
-#include "sim/world.hpp"
+#include "sim/virtual_world.hpp"
 
 #include <algorithm>
 #include <bit>

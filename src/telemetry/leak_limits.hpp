@@ -1,14 +1,15 @@
 #pragma once
 
-// What may live, and for how long: for each kind of the ledger a law, stated in words (law()) and checked in numbers.
-// The numbers come from whoever owns the things, as an Allowance per kind, because only the owner knows what it has.
+// Limits that reveal leaks: how many objects of each kind of the ledger may live, and for how long. The numbers come
+// from whoever owns the objects, as an Allowance for each kind, because only the owner knows what it has. The output of
+// commands calls the limit of a kind its "law".
 //
 // 1. A kind without an allowance is not judged.
-// 2. A breach is told when it has been there for kGrace at every check: what drains lives on a little, and that is no
-//    leak. With checks at least every kLookAgain it is told within kLookAgain + kGrace, which is less than a minute.
-// 3. A law is broken once and kept once, in turn, however long a breach lasts.
+// 2. A breach is reported when it has been there for kGrace at every check: what drains lives on a little, and that is
+//    no leak. With checks at least every kLookAgain it is reported within kLookAgain + kGrace, less than a minute.
+// 3. LimitExceeded and LimitKept are reported in turn, once each, however long a breach lasts.
 // 4. Checks ride on wake-ups that the owner has anyway, at most one in kCheckEvery. next_deadline() asks for a wake-up
-//    of its own only to tell a breach in time, or where something lives and nobody looked for kLookAgain.
+//    of its own only to report a breach in time, or where something lives and nobody looked for kLookAgain.
 
 #include <array>
 #include <cstddef>
@@ -44,27 +45,27 @@ private:
     std::array<std::optional<Allowance>, kKinds> of_{};
 };
 
-struct LawBroken {
+struct LimitExceeded {
     Kind kind = Kind::count_;
     std::uint64_t alive = 0;
     Allowance allowed;
     base::Duration oldest{};
     base::Duration lasting{};  // Since the breach was first seen.
-    friend bool operator==(const LawBroken&, const LawBroken&) = default;
+    friend bool operator==(const LimitExceeded&, const LimitExceeded&) = default;
 };
-struct LawKept {
+struct LimitKept {
     Kind kind = Kind::count_;
     base::Duration broken_for{};  // Since it was told.
-    friend bool operator==(const LawKept&, const LawKept&) = default;
+    friend bool operator==(const LimitKept&, const LimitKept&) = default;
 };
-using LawChange = std::variant<LawBroken, LawKept>;
+using LimitChange = std::variant<LimitExceeded, LimitKept>;
 
 // One line for people: "stream: 40 alive, at most 12 allowed (each has an owner)".
-std::string describe(const LawBroken& broken);
+std::string describe(const LimitExceeded& broken);
 // The span mesh.ledger.law_broken, from when the breach was first seen to now.
-void record(Recorder& recorder, const LawBroken& broken);
+void record(Recorder& recorder, const LimitExceeded& broken);
 
-class Laws {
+class LeakLimits {
 public:
     static constexpr base::Duration kCheckEvery = std::chrono::seconds(5);
     static constexpr base::Duration kGrace = std::chrono::seconds(20);
@@ -72,7 +73,7 @@ public:
 
     [[nodiscard]] bool due(base::TimePoint now) const { return !checked_ || now >= due_; }
     // Appends what changed.
-    void check(const Census& census, const Allowances& allowances, base::TimePoint now, std::vector<LawChange>& out);
+    void check(const Census& census, const Allowances& allowances, base::TimePoint now, std::vector<LimitChange>& out);
     // Nothing before the first check.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 
@@ -88,7 +89,7 @@ private:
         std::optional<base::TimePoint> told;
     };
     void judge(Kind kind, const Count& count, const Allowance& allowed, base::TimePoint now,
-               std::vector<LawChange>& out);
+               std::vector<LimitChange>& out);
     void plan(const Census& census, const Allowances& allowances, base::TimePoint now);
 
     std::array<State, kKinds> states_{};

@@ -13,21 +13,21 @@
 #include "io/telemetry/process_ledger.hpp"
 #include "stack/stack_types.hpp"
 #include "telemetry/health.hpp"
-#include "telemetry/laws.hpp"
+#include "telemetry/leak_limits.hpp"
 #include "telemetry/ledger.hpp"
 #include "telemetry/recorder.hpp"
 
 namespace grapevine::io {
 
-class LawWatch {
+class LeakWatch {
 public:
     // `runtime`, `node`, the node's own ledger, and `recorder`, which may be null, outlive this. `wake` makes a turn of
     // the node.
-    LawWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
-             std::function<void()> wake);
-    ~LawWatch();
-    LawWatch(const LawWatch&) = delete;
-    LawWatch& operator=(const LawWatch&) = delete;
+    LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
+              std::function<void()> wake);
+    ~LeakWatch();
+    LeakWatch(const LeakWatch&) = delete;
+    LeakWatch& operator=(const LeakWatch&) = delete;
 
     // Once a turn; most calls cost a comparison.
     void check();
@@ -37,7 +37,7 @@ public:
     // Of node, loop and process together.
     [[nodiscard]] telemetry::Census census() const;
     [[nodiscard]] telemetry::Allowances allowances() const;
-    [[nodiscard]] const telemetry::Laws& laws() const { return laws_; }
+    [[nodiscard]] const telemetry::LeakLimits& leak_limits() const { return leak_limits_; }
 
 private:
     Runtime& runtime_;
@@ -45,12 +45,12 @@ private:
     telemetry::Recorder* recorder_;
     std::function<void()> wake_;
     ProcessLife life_{telemetry::Kind::node};
-    telemetry::Laws laws_;
+    telemetry::LeakLimits leak_limits_;
     std::deque<stack::Event> events_;
     std::optional<TaskId> timer_;
 };
 
 // A broken law is an issue until it is kept again; anything else is none.
-void judge_laws(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
+void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
 
 }  // namespace grapevine::io

@@ -1,4 +1,4 @@
-#include "telemetry/laws.hpp"
+#include "telemetry/leak_limits.hpp"
 
 #include <set>
 #include <string>
@@ -20,13 +20,13 @@ TimePoint after(Duration since) {
 class LawsTest : public testing::Test {
 protected:
     // As an owner does: at each wake-up, if it is due.
-    std::vector<LawChange> look(Duration now) {
-        std::vector<LawChange> out;
+    std::vector<LimitChange> look(Duration now) {
+        std::vector<LimitChange> out;
         ledger_.set_now(after(now));
-        if (!laws_.due(after(now))) return out;
+        if (!leak_limits_.due(after(now))) return out;
         Census census;
         add(census, ledger_);
-        laws_.check(census, allowances_, after(now), out);
+        leak_limits_.check(census, allowances_, after(now), out);
         return out;
     }
     std::vector<Life> make(Kind kind, int count) {
@@ -38,7 +38,7 @@ protected:
 
     Ledger ledger_;
     Allowances allowances_;
-    Laws laws_;
+    LeakLimits leak_limits_;
 };
 
 TEST_F(LawsTest, TooManyForTooLongIsToldOnce) {
@@ -47,11 +47,11 @@ TEST_F(LawsTest, TooManyForTooLongIsToldOnce) {
     EXPECT_TRUE(look(100s).empty());
     EXPECT_TRUE(look(110s).empty());
     EXPECT_TRUE(look(119s).empty()) << "still within the grace";
-    EXPECT_EQ(look(120s), (std::vector<LawChange>{LawBroken{Kind::stream, 3, {2, std::nullopt}, 120s, 20s}}));
-    EXPECT_TRUE(laws_.is_broken(Kind::stream));
-    EXPECT_EQ(laws_.broken(), 1U);
+    EXPECT_EQ(look(120s), (std::vector<LimitChange>{LimitExceeded{Kind::stream, 3, {2, std::nullopt}, 120s, 20s}}));
+    EXPECT_TRUE(leak_limits_.is_broken(Kind::stream));
+    EXPECT_EQ(leak_limits_.broken(), 1U);
     EXPECT_TRUE(look(200s).empty()) << "once is enough";
-    EXPECT_EQ(laws_.broken_ever(), 1U);
+    EXPECT_EQ(leak_limits_.broken_ever(), 1U);
 }
 
 TEST_F(LawsTest, HealingIsToldOnceAndTheLawCanBreakAgain) {
@@ -61,13 +61,13 @@ TEST_F(LawsTest, HealingIsToldOnceAndTheLawCanBreakAgain) {
         EXPECT_TRUE(look(0s).empty());
         EXPECT_EQ(look(30s).size(), 1U);
     }
-    EXPECT_EQ(look(50s), (std::vector<LawChange>{LawKept{Kind::stream, 20s}}));
+    EXPECT_EQ(look(50s), (std::vector<LimitChange>{LimitKept{Kind::stream, 20s}}));
     EXPECT_TRUE(look(60s).empty());
-    EXPECT_EQ(laws_.broken(), 0U);
+    EXPECT_EQ(leak_limits_.broken(), 0U);
     const auto lives = make(Kind::stream, 1);
     EXPECT_TRUE(look(70s).empty());
     EXPECT_EQ(look(90s).size(), 1U);
-    EXPECT_EQ(laws_.broken_ever(), 2U);
+    EXPECT_EQ(leak_limits_.broken_ever(), 2U);
 }
 
 TEST_F(LawsTest, WhatDrainsWithinTheGraceIsNoBreach) {
@@ -93,8 +93,8 @@ TEST_F(LawsTest, OneThatLivesTooLongIsABreachAmongMany) {
     }
     const auto young = make(Kind::sync_session, 3);
     const auto told = look(55s);
-    EXPECT_EQ(told, (std::vector<LawChange>{LawBroken{Kind::sync_session, 4, {64, 30s}, 55s, 20s}}));
-    EXPECT_EQ(describe(std::get<LawBroken>(told[0])),
+    EXPECT_EQ(told, (std::vector<LimitChange>{LimitExceeded{Kind::sync_session, 4, {64, 30s}, 55s, 20s}}));
+    EXPECT_EQ(describe(std::get<LimitExceeded>(told[0])),
               "sync_session: 4 alive, at most 64 allowed; the oldest 55 s, at most 30 s (over in seconds)");
 }
 
@@ -102,30 +102,30 @@ TEST_F(LawsTest, WithoutAnAllowanceNothingIsJudged) {
     const auto lives = make(Kind::thread, 1000);
     EXPECT_TRUE(look(0s).empty());
     EXPECT_TRUE(look(1h).empty());
-    EXPECT_EQ(laws_.next_deadline(), std::nullopt);
+    EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt);
 }
 
 TEST_F(LawsTest, ChecksAreRareAndWakeOnlyWhatHasSomethingToJudge) {
     allowances_.set(Kind::stream, 1, 10s);
-    EXPECT_TRUE(laws_.due(after(0s)));
-    EXPECT_EQ(laws_.next_deadline(), std::nullopt) << "nothing before the first look";
+    EXPECT_TRUE(leak_limits_.due(after(0s)));
+    EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt) << "nothing before the first look";
     look(100s);
-    EXPECT_FALSE(laws_.due(after(104s)));
-    EXPECT_TRUE(laws_.due(after(105s)));
-    EXPECT_EQ(laws_.next_deadline(), std::nullopt) << "nothing lives";
+    EXPECT_FALSE(leak_limits_.due(after(104s)));
+    EXPECT_TRUE(leak_limits_.due(after(105s)));
+    EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt) << "nothing lives";
     const auto lives = make(Kind::stream, 1);
     look(105s);
-    EXPECT_EQ(laws_.next_deadline(), after(130s)) << "nobody else may wake us before";
+    EXPECT_EQ(leak_limits_.next_deadline(), after(130s)) << "nobody else may wake us before";
     look(130s);
-    EXPECT_EQ(laws_.next_deadline(), after(150s)) << "the end of the grace";
+    EXPECT_EQ(leak_limits_.next_deadline(), after(150s)) << "the end of the grace";
     EXPECT_EQ(look(150s).size(), 1U);
-    EXPECT_EQ(laws_.next_deadline(), after(175s));
+    EXPECT_EQ(leak_limits_.next_deadline(), after(175s));
 }
 
 // Whenever something begins to break a law, and if nothing but our own deadlines wakes us: told within a minute.
 TEST_F(LawsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
     for (Duration begins = 0s; begins < 60s; begins += 1s) {
-        Laws laws;
+        LeakLimits laws;
         Ledger ledger;
         Allowances allowances;
         allowances.set(Kind::stream, 1);
@@ -137,7 +137,7 @@ TEST_F(LawsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
             if (now >= after(begins) && lives.size() == 1) lives.emplace_back(ledger, Kind::stream);
             Census census;
             add(census, ledger);
-            std::vector<LawChange> out;
+            std::vector<LimitChange> out;
             laws.check(census, allowances, now, out);
             if (!out.empty()) told = now;
             ASSERT_TRUE(laws.next_deadline().has_value());
@@ -162,7 +162,7 @@ TEST(LawSpan, TellsWhatWasBrokenSinceWhen) {
         [[nodiscard]] std::uint64_t unix_ns() const override { return 1'700'000'000'000'000'000; }
     } clock;
     Recorder recorder(RecorderConfig{}, Rng(1), clock);
-    record(recorder, LawBroken{Kind::stream, 7, {2, 10s}, 31s, 21s});
+    record(recorder, LimitExceeded{Kind::stream, 7, {2, 10s}, 31s, 21s});
     const auto spans = recorder.take_spans(9);
     ASSERT_EQ(spans.size(), 1U);
     EXPECT_EQ(spans[0].spec->name, "mesh.ledger.law_broken");
