@@ -13,6 +13,11 @@ namespace grapevine::base {
 using Bytes = std::vector<std::uint8_t>;
 using ByteView = std::span<const std::uint8_t>;
 
+// Empties the buffer and gives its memory back. `bytes = {}` keeps the memory.
+inline void release(Bytes& bytes) {
+    Bytes().swap(bytes);
+}
+
 inline ByteView as_bytes(std::string_view text) {
     return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
 }

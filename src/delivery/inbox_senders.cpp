@@ -193,7 +193,7 @@ void Inbox::keep_as_mark(Sender& sender, MessageSequence sequence, Entry& entry)
     if (entry.stage == Stage::answered) return;
     entry.stage = Stage::answered;
     entry.code = wire::OutcomeCode::deadline;
-    entry.bytes = {};
+    base::release(entry.bytes);
     entry.context = {};
     free_reply(sender, entry, entry.reserved);
 }

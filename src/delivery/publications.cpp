@@ -175,7 +175,7 @@ void Publications::on_no_chunk(FetchId fetch, base::TimePoint now, PublicationEf
 }
 
 void Publications::discard(Wanted& wanted) {
-    wanted.content = {};
+    base::release(wanted.content);
     wanted.givers.clear();
     wanted.failures = 0;
 }

@@ -75,7 +75,7 @@ std::optional<RelayClientEvent> RelayClient::next() {
         if (!message) return fail(message.error().message);
         if (!*message) {
             reader_.finish();
-            head_ = {};
+            base::release(head_);
             return std::nullopt;
         }
         if (auto event = take(**message)) return event;
@@ -204,7 +204,7 @@ void RelayClient::on_deadline(base::TimePoint now) {
         failure_ = (ping_->round_trip ? "answers, but forwards no datagram within " : "no pong within ") +
                    base::written(waited);
     } else {
-        if (outgoing().empty()) outgoing_ = {};  // What a burst left.
+        if (outgoing().empty()) base::release(outgoing_);  // What a burst left.
         ping();
     }
 }

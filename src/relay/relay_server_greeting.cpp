@@ -82,7 +82,7 @@ void RelayServer::take_request(Client& client, const HttpHead& head) {
     }
     greeting.version = *upgrade.version;
     greeting.token = token_of(head);
-    greeting.head = {};
+    base::release(greeting.head);
     rng_.fill(greeting.challenge.bytes);
     client.phase = Phase::proving;
     write_raw(client, base::as_bytes(upgrade.text));

@@ -129,10 +129,10 @@ base::Result<std::optional<WebSocketMessage>> WebSocketReader::take(std::span<st
 }
 
 void WebSocketReader::finish() {
-    whole_ = {};
+    base::release(whole_);
     joined_.clear();
-    if (held_.empty()) held_ = {};
-    if (!fragmented_) fragments_ = {};
+    if (held_.empty()) base::release(held_);
+    if (!fragmented_) base::release(fragments_);
 }
 
 void apply_mask(std::span<std::uint8_t> bytes, const WebSocketMask& mask) {

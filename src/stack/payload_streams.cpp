@@ -81,7 +81,7 @@ void PayloadStreams::end(Carriers::iterator it, DeliveryEffects& out) {
     Carrier& carrier = it->second;
     const State before = std::exchange(carrier.state, State::over);
     set_due(it->first, carrier, {});
-    carrier.payload = {};
+    base::release(carrier.payload);
     if (before == State::over) return;
     const auto same = [&](const auto& found, const auto& map) {
         return found != map.end() && found->second == it->first;

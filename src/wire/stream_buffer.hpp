@@ -17,6 +17,7 @@ public:
     // Valid until the next append, consume or clear.
     [[nodiscard]] base::ByteView view() const { return base::ByteView(bytes_).subspan(consumed_); }
     [[nodiscard]] bool empty() const { return consumed_ == bytes_.size(); }
+    [[nodiscard]] std::size_t allocated_bytes() const { return bytes_.capacity(); }
 
     void consume(std::size_t count) {
         GRAPEVINE_ASSERT(count <= bytes_.size() - consumed_, "consumed more than there is");
@@ -24,11 +25,11 @@ public:
         if (consumed_ < bytes_.size() - consumed_) return;
         bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(consumed_));
         consumed_ = 0;
-        if (bytes_.empty() && bytes_.capacity() > kIdleCapacityMax) bytes_ = {};
+        if (bytes_.empty() && bytes_.capacity() > kIdleCapacityMax) base::release(bytes_);
     }
 
     void clear() {
-        bytes_ = {};
+        base::release(bytes_);
         consumed_ = 0;
     }
 

@@ -131,7 +131,7 @@ StreamStep TlsServerStream::write(std::span<const base::ByteView> pieces) {
 
 State TlsServerStream::flush() {
     const State state = send_unsent();
-    if (!has_unsent()) unsent_ = {};
+    if (!has_unsent()) base::release(unsent_);
     return state;
 }
 
