@@ -14,6 +14,8 @@ namespace grapevine::io {
 
 namespace {
 
+constexpr int kPortTries = 32;
+
 telemetry::OpenSpan begin_step(telemetry::Steps* steps, const telemetry::SpanSpec& spec) {
     return steps != nullptr ? steps->begin(spec) : telemetry::OpenSpan();
 }
@@ -154,6 +156,11 @@ base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& c
                              "%s, where this node listened before, is taken: it gets another port, which older tickets "
                              "do not name",
                              former.text().c_str());
+    }
+    // A relay listens at the same port of TCP, which the kernel does not look at when it chooses one of UDP.
+    for (int tries = kPortTries; addr.port == 0 && config.serve_relay && tries > 1; --tries) {
+        if (auto status = bind_socket(addr); !status || !is_taken_for_relay(bound().back())) return status;
+        sockets_.pop_back();
     }
     return bind_socket(addr);
 }

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 
 #include "io/control/control.hpp"
 #include "io/control/node_control.hpp"
@@ -221,6 +223,25 @@ TEST(Host, AnIdlePairWakesSeldom) {
     runtime.run();
     // Two nodes for three seconds, at most fifteen wake-ups a node and second.
     EXPECT_LE(runtime.turns() - before, 2U * 3U * 15U);
+}
+
+// With 3 % of all ports taken, one of the starts would meet one.
+TEST(Host, ARelayFindsAPortThatIsFreeForTcpToo) {
+    std::vector<Fd> taken;
+    for (int n = 0; n < 800; ++n) {
+        taken.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+        const sockaddr_in any_port{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+        ASSERT_EQ(::bind(taken.back().get(), reinterpret_cast<const sockaddr*>(&any_port), sizeof any_port), 0);
+    }
+    Runtime runtime;
+    Peer listener(runtime, std::nullopt);
+    HostConfig config;
+    config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
+    config.serve_relay = true;
+    for (int n = 0; n < 200; ++n) {
+        const auto host = Host::start(runtime, config, base::SecretKey::generate(), listener);
+        ASSERT_TRUE(host) << host.error().message;
+    }
 }
 
 }  // namespace

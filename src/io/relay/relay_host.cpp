@@ -119,6 +119,11 @@ base::Status RelayHost::open() {
     return {};
 }
 
+bool is_taken_for_relay(const base::SocketAddr& addr) {
+    const auto fd = bound_listener(addr);
+    return !fd && fd.error().code == base::ErrorCode::busy;
+}
+
 base::Status RelayHost::listen(const base::SocketAddr& addr) {
     auto fd = bound_listener(addr);
     if (!fd) return tl::unexpected(fd.error());

@@ -38,6 +38,9 @@ struct RelayHostConfig {
     relay::RelayServerConfig server;
 };
 
+// Another program has this TCP port.
+[[nodiscard]] bool is_taken_for_relay(const base::SocketAddr& addr);
+
 class RelayHost {
 public:
     static constexpr std::size_t kReadBytes = 256U * 1024U;
