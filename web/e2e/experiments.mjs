@@ -53,9 +53,9 @@ export async function a_fault_is_marked_where_its_effects_are({ page, base, open
   await heading(page, /Chaos/);
   check(query(page, 'at') !== null, 'the link does not say which one');
   await page.locator('.steps .meant').waitFor();
+  await until('a metric has come', async () => (await api('/api/metrics')).metrics.length > 0, 60_000);
   const { metrics } = await api('/api/metrics');
   const metric = metrics.find((each) => each.name === 'mesh.node.cpu_used_cores') ?? metrics[0];
-  check(metric, 'no metric has come');
   await page.goto(`${base}/charts?metric=${metric.name}`);
   const faults = page.getByText(/^[0-9]+ faults? in this time$/);
   await faults.waitFor({ timeout: 60_000 });

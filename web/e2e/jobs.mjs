@@ -4,6 +4,8 @@
 import { api, check, query, someNode, until } from './check.mjs';
 
 const LATE_MS = 40_000;
+// So long a node reports that its loop lagged. The console's own node may, after the console was made to hang.
+const ISSUE_MS = 60_000;
 const CLICKS_MAX = 3;
 
 // Opens the first page, and counts the clicks from there.
@@ -20,8 +22,8 @@ async function begin({ page, open }) {
   return { click, go, verdict: page.locator('.overall') };
 }
 
-async function seen(page, target, what) {
-  await target.first().waitFor({ timeout: LATE_MS });
+async function seen(page, target, what, timeout = LATE_MS) {
+  await target.first().waitFor({ timeout });
   await until(`${what} is on the screen`, async () => {
     const box = await target.first().boundingBox();
     const { width, height } = page.viewportSize();
@@ -46,7 +48,10 @@ async function post(page, path, body) {
   );
 }
 
-const allWell = (page) => seen(page, verdictSays(page, 'all is well'), 'all is well');
+const allWell = (page) =>
+  seen(page, verdictSays(page, 'all is well'), 'all is well', ISSUE_MS + LATE_MS).catch(async (error) => {
+    throw new Error(`${error.message}\nthe page says: ${await page.locator('.overall').innerText()}`);
+  });
 
 async function crash(node) {
   const { status } = await api(`/api/nodes/${node.id}`);
