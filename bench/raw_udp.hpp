@@ -73,7 +73,7 @@ struct RawRate {
 
 using OnBatch = std::function<void(std::span<std::uint8_t> batch)>;
 
-// One thread sends batches of equal datagrams, another receives, for `seconds`. `before` and `after` see each batch just
+// One thread sends equal datagrams and another receives for `seconds`. `before` and `after` see each batch just
 // before it is sent and just after it was received.
 inline RawRate raw_udp_rate(std::size_t segment_bytes, double seconds, const OnBatch& before = {},
                             const OnBatch& after = {}) {

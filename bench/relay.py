@@ -45,8 +45,8 @@ def iroh_program():
     root.mkdir(parents=True, exist_ok=True)
     builder.say('building iroh-relay (the first time takes some minutes)')
     settings = [f'profile.release.{line}' for line in IROH_PROFILE]
-    # The crate for certificates of Let's Encrypt, in a version that every registry has: interop/nat-peer/Cargo.toml.
-    settings.append(f'patch.crates-io.tokio-rustls-acme.path="{figures.ROOT}/interop/nat-peer/acme"')
+    # The crate for certificates of Let's Encrypt, in a version that every registry has: interop/rust-peers/Cargo.toml.
+    settings.append(f'patch.crates-io.tokio-rustls-acme.path="{figures.ROOT}/interop/rust-peers/acme"')
     command = ['nice', '-n', '19', cargo, 'install', 'iroh-relay', '--version', f'={IROH_VERSION}', '--features',
                'server', '--bin', 'iroh-relay', '--root', root, '--force']
     if not builder.logged([*command, *(word for line in settings for word in ('--config', line))], root, log):
