@@ -14,7 +14,7 @@ add_library(grapevine_flags INTERFACE)
 target_compile_options(grapevine_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wnon-virtual-dtor -fstack-protector-strong
     -ffunction-sections -fdata-sections)
-target_link_options(grapevine_flags INTERFACE -Wl,--as-needed -Wl,--gc-sections)
+target_link_options(grapevine_flags INTERFACE -Wl,--as-needed -Wl,--gc-sections -Wl,-z,relro -Wl,-z,now)
 
 # The formatter's indentation shows to which `if` an `else` belongs, also inside the macros of GoogleTest.
 target_compile_options(grapevine_flags INTERFACE -Wno-dangling-else)
@@ -49,9 +49,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     target_compile_options(grapevine_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 
-if(CMAKE_BUILD_TYPE STREQUAL "Debug")
-    target_compile_definitions(grapevine_flags INTERFACE _GLIBCXX_ASSERTIONS)
-elseif(NOT GRAPEVINE_SANITIZE)
+# Also in releases: an index out of range ends the process, where it could otherwise be exploited.
+target_compile_definitions(grapevine_flags INTERFACE _GLIBCXX_ASSERTIONS)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT GRAPEVINE_SANITIZE)
     target_compile_options(grapevine_flags INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 endif()
 
