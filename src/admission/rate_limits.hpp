@@ -38,6 +38,7 @@ enum class FrameClass : std::uint8_t {
     delivery,     // A message, its outcome, a window.
     stream,       // One that carries a large message, or was opened by an application.
     watch,        // A stream by which a whole directory is told.
+    doubtful,     // Statements of gossip that the directory has no use for, and that are passed on all the same.
     count_,
 };
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);
@@ -54,6 +55,7 @@ inline constexpr FrameLimits kFrameLimits{{
     {100000, 200000},  // delivery: more than a node can handle; its windows are what holds a sender back
     {50, 200},         // stream
     {1, 4},            // watch
+    {20, 1024},        // doubtful: a new link repeats the gossip of some seconds
 }};
 
 struct RateConfig {

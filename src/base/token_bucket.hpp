@@ -28,9 +28,15 @@ public:
     }
     bool take(const RateLimit& limit, TimePoint now) {
         if (empty(limit, now)) return false;
-        full_at_ = std::max(full_at_, now) + interval_of(limit);
+        charge(limit, 1, now);
         return true;
     }
+    // Takes tokens even if they are not there: the bucket is then empty for longer. The rate is not zero.
+    void charge(const RateLimit& limit, std::uint32_t tokens, TimePoint now) {
+        full_at_ = std::max(full_at_, now) + interval_of(limit) * tokens;
+    }
+    // Returns tokens that were taken. The rate is not zero.
+    void refund(const RateLimit& limit, std::uint32_t tokens) { full_at_ -= interval_of(limit) * tokens; }
     // True when a fresh bucket would be no different: this one can be forgotten.
     [[nodiscard]] bool full(TimePoint now) const { return full_at_ <= now; }
     // To choose which one to forget.

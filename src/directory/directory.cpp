@@ -100,8 +100,13 @@ void Directory::on_neighbor_heard(const base::EndpointId& peer, base::TimePoint 
     health_.heard(peer, at);
     const Suspicion* suspicion = suspicions_.find(peer);
     if (suspicion == nullptr || at <= suspicion->since) return;
-    suspicions_.erase(peer);
-    out.emplace_back(Refuted{peer, Refutation::heard_directly});
+    end_suspicion(peer, Refutation::heard_directly, at, out);
+}
+
+void Directory::end_suspicion(const base::EndpointId& id, Refutation by, base::TimePoint now, Effects& out) {
+    table_.find(id)->grace_until = now + config_.grace;
+    suspicions_.erase(id);
+    out.emplace_back(Refuted{id, by});
 }
 
 void Directory::witness(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) const {

@@ -32,6 +32,13 @@
 // 15. A directory that was never started speaks of nobody and has no entry of its own: it can be kept up by the words
 //     of one other node (backdate, unlist, withdraw_suspicions). What such a one says without proof leaves no
 //     tombstone, so that the next one can say otherwise.
+// 16. After a member has refuted a suspicion, it has a time of grace, in which accusers count half. It may refute only
+//     once in urgent_interval, so that a liar could otherwise let the shortest timeout pass. The same holds for that
+//     long after each of its digests.
+// 17. The neighbours that a member's digest names have *standing* to accuse it; if it names none, everybody has.
+//     Others may be neighbours that it had no time to name. So their accusations count too, but never shorten the
+//     timeout, not at all during the grace, only kHearsayAccusationsMax times against one digest, and any newer digest
+//     refutes them.
 //
 // Bounds are in Config; each has a counter. `from` is the neighbour that handed a statement on. The key, the Rng and
 // the ledger outlive the directory. Nothing here allocates a timer: call on_deadline at next_deadline.
@@ -87,6 +94,10 @@ public:
     // Nobody would hear a refutation: who is under suspicion is so no more.
     void withdraw_suspicions(Effects& out);
 
+    // To be asked before gossip passes a statement on. Junk is counted as refused; nothing else changes.
+    [[nodiscard]] Merit merit(base::ByteView envelope, base::TimePoint now);
+    // The statement claims to be a newer digest of a suspected member. Its signature is not looked at.
+    [[nodiscard]] bool may_refute(base::ByteView envelope) const;
     // `source` is gossip, sync or bootstrap.
     void on_statement(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                       Effects& out);
@@ -162,6 +173,8 @@ private:
     void accept_leaving(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out);
     void accept_accusation(const base::EndpointId& from, const wire::Statement& statement, Source source,
                            base::TimePoint now, Effects& out);
+    void end_suspicion(const base::EndpointId& id, Refutation by, base::TimePoint now, Effects& out);
+    [[nodiscard]] base::VerificationMemo* memo() { return config_.verified != nullptr ? config_.verified : &verified_; }
     void refute(const wire::Statement& statement, base::TimePoint now, Effects& out);
     void note_known_by_mesh(const base::EndpointId& signer, Source source);
 
@@ -192,7 +205,8 @@ private:
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
-    base::TokenBucket echoes_;  // Words under our key that count lower than ours, read all the same.
+    base::TokenBucket echoes_;            // Words under our key that count lower than ours, read all the same.
+    base::VerificationMemo verified_{1};  // What merit() has verified is not verified again.
     std::deque<Death> deaths_;
     Counters counters_;
 };

@@ -9,6 +9,8 @@ namespace grapevine::directory {
 
 namespace {
 
+constexpr std::uint64_t kDigestsUnderWayMax = 2;
+
 Refusal refusal_of(wire::StatementFault fault) {
     switch (fault) {
         case wire::StatementFault::oversized: return Refusal::oversized;
@@ -31,7 +33,49 @@ Change change_of(const wire::Digest& before, const wire::Digest& after) {
     return differs(before, after) ? Change::changed : Change::refreshed;
 }
 
+// Rule 17.
+bool has_standing(const base::EndpointId& accuser, const Entry& accused) {
+    const auto& named = accused.digest.neighbors;
+    return named.empty() || std::ranges::find(named, accuser) != named.end();
+}
+
+bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
+    return accused.hearsay_accusations >= kHearsayAccusationsMax && !has_standing(accuser, accused);
+}
+
+Merit merit_of(Refusal refusal) {
+    switch (refusal) {
+        case Refusal::duplicate: return Merit::good;  // Known from an exchange; others may still wait for it.
+        case Refusal::bad_signature:
+        case Refusal::bad_name:
+        case Refusal::other_mesh:
+        case Refusal::self_accusation:
+        case Refusal::rate_limited: return Merit::junk;
+        default: return Merit::doubtful;
+    }
+}
+
 }  // namespace
+
+Merit Directory::merit(base::ByteView envelope, base::TimePoint now) {
+    const auto seen = wire::glance(envelope);
+    if (!seen) return Merit::doubtful;
+    std::optional<Refusal> refusal = screen(envelope, *seen, now);
+    if (!refusal) {
+        const auto statement = wire::open_statement(envelope, memo());
+        if (statement) return Merit::good;
+        refusal = refusal_of(statement.error().fault);
+    }
+    const Merit merit = merit_of(*refusal);
+    if (merit == Merit::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
+    return merit;
+}
+
+bool Directory::may_refute(base::ByteView envelope) const {
+    const auto seen = wire::glance(envelope);
+    const Suspicion* suspicion = seen && !seen->accused ? suspicions_.find(seen->signer) : nullptr;
+    return suspicion != nullptr && seen->sequence > suspicion->sequence;
+}
 
 void Directory::on_statement(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                              Effects& out) {
@@ -53,7 +97,7 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
             return refuse(from, *refusal, out);
         }
     }
-    const auto statement = wire::open_statement(envelope, config_.verified);
+    const auto statement = wire::open_statement(envelope, memo());
     if (!statement) return refuse(from, refusal_of(statement.error().fault), out);
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
     if (!admits(*statement, now)) return refuse(from, Refusal::not_admitted, out);
@@ -140,6 +184,7 @@ std::optional<Refusal> Directory::screen_accusation(const wire::Glance& glance, 
     const Entry* entry = table_.find(accused);
     if (entry == nullptr) return Refusal::unknown_accused;
     if (glance.sequence < entry->digest.sequence) return Refusal::stale_accusation;
+    if (is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
     if (accuser->accusations.empty(config_.accusations_per_signer, now)) return Refusal::rate_limited;
     return std::nullopt;
 }
@@ -149,7 +194,11 @@ std::optional<Refusal> Directory::screen_accusation(const wire::Glance& glance, 
 std::optional<Refusal> Directory::screen_self_accusation(const wire::Glance& glance) const {
     const wire::Sequence own = own_digest_.sequence();
     if (glance.sequence < own) return Refusal::stale_accusation;
-    if (glance.sequence.value - own.value > kSequenceLeadMax) return Refusal::implausible;
+    const Entry* entry = table_.find(self_);
+    // Counted from what this node said last, so that accusations cannot add up their leads.
+    const wire::Sequence said = entry == nullptr ? own : entry->digest.sequence;
+    if (glance.sequence.value - said.value > kSequenceLeadMax) return Refusal::implausible;
+    if (entry != nullptr && is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
     return std::nullopt;
 }
 
@@ -187,14 +236,14 @@ void Directory::accept_digest(const wire::Statement& statement, Source source, b
     } else {
         out.emplace_back(EntryUpdated{statement.signer, source, change_of(known->digest, digest)});
     }
-    table_.put(statement, source, now).digests.take(config_.digests_per_signer, now);
+    Entry& entry = table_.put(statement, source, now);
+    entry.digests.take(config_.digests_per_signer, now);
+    entry.is_update = !added && source == Source::gossip;
     witness(statement.signer, statement.envelope, now);
     health_.forget(statement.signer);
     const Suspicion* suspicion = suspicions_.find(statement.signer);
-    if (suspicion != nullptr && digest.sequence > suspicion->sequence) {
-        suspicions_.erase(statement.signer);
-        out.emplace_back(Refuted{statement.signer, Refutation::newer_digest});
-    }
+    if (suspicion != nullptr && digest.sequence > suspicion->sequence)
+        end_suspicion(statement.signer, Refutation::newer_digest, now, out);
     queue_forward(statement, source, now);
     if (!added) return;
     for (const Orphan& orphan : orphans_.take(statement.signer, now))
@@ -221,19 +270,33 @@ void Directory::accept_leaving(const wire::Statement& statement, Source source, 
 void Directory::accept_accusation(const base::EndpointId& from, const wire::Statement& statement, Source source,
                                   base::TimePoint now, Effects& out) {
     const auto& claim = std::get<wire::Accusation>(statement.claim);
+    Entry* author = table_.find(statement.signer);
+    Entry* accused = table_.find(claim.accused);  // Either may be null only if this node itself is accused.
+    const bool is_hearsay = accused != nullptr && !has_standing(statement.signer, *accused);
+    // Only what is passed on counts against the limits. Else a liar could use them up around the accused alone, and its
+    // next accusation would reach everybody but the one who can refute it.
+    const auto count = [&] {
+        if (author != nullptr) author->accusations.take(config_.accusations_per_signer, now);
+        if (is_hearsay) ++accused->hearsay_accusations;
+    };
+    if (source == Source::gossip) count();
     if (claim.accused == self_) return refute(statement, now, out);
-    table_.find(statement.signer)->accusations.take(config_.accusations_per_signer, now);
+    const bool has_grace = now < accused->grace_until;
+    if (is_hearsay && has_grace) return refuse(from, Refusal::no_standing, out);
     const Accuser accuser{statement.signer, claim.reason, claim.phase};
-    // The accuser may know a newer digest than we do, which then refutes nothing. What the accused would find
-    // implausible itself, and hence not jump above, does not count.
-    wire::Sequence sequence = table_.find(claim.accused)->digest.sequence;
-    if (claim.sequence.value - sequence.value <= kSequenceLeadMax) sequence = claim.sequence;
-    switch (suspicions_.accuse(claim.accused, sequence, accuser, now)) {
+    // The accuser may know a newer digest than we do, which then refutes nothing. But a larger lead is not believed: if
+    // this accusation were lost on its way to the accused, no digest of that member would ever refute it.
+    wire::Sequence sequence = accused->digest.sequence;
+    if (!is_hearsay && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
+    const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;
+    const Weight weight = is_hearsay ? Weight::none : has_grace || has_just_spoken ? Weight::half : Weight::full;
+    switch (suspicions_.accuse(claim.accused, sequence, accuser, now, weight)) {
         case Accepted::full: return refuse(from, Refusal::suspicions_full, out);
         case Accepted::known: return refuse(from, Refusal::duplicate, out);
         case Accepted::begun:
         case Accepted::joined: break;
     }
+    if (source != Source::gossip) count();
     ++counters_.accepted;
     witness(claim.accused, statement.envelope, now);
     out.emplace_back(Suspected{claim.accused, accuser});

@@ -72,6 +72,7 @@ struct Config {
     base::Duration suspicion_min = std::chrono::seconds(1);
     std::size_t suspicion_accusers = 3;
     std::size_t suspicions_max = 4096;
+    base::Duration grace = std::chrono::seconds(5);  // After a refutation: rule 16 of directory.hpp. Our own choice.
 
     // Local health: see rule 9 of directory.hpp.
     base::Duration doubt_window = std::chrono::seconds(2);
@@ -95,6 +96,8 @@ struct Config {
 };
 
 inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
+// Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
+inline constexpr std::size_t kHearsayAccusationsMax = 2 * kAccusersMax;
 inline constexpr std::size_t kHeldAccusationsMax = 32;
 inline constexpr std::size_t kProofBytesMax = 1280;  // Of a leaving statement, with a ticket, kept with its tombstone.
 // How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
@@ -138,10 +141,18 @@ enum class Refusal : std::uint8_t {
     directory_full,
     suspicions_full,
     not_admitted,  // The author may not be in this mesh, or not any more.
+    no_standing,   // An accusation by somebody who is no neighbour of the accused, soon after a refutation.
     count_,
 };
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
 std::string_view name(Refusal refusal);
+
+// Whether gossip should pass a statement on.
+enum class Merit : std::uint8_t {
+    good,
+    doubtful,  // Useless here, but honest nodes send some: old, of somebody unknown, or of a later release.
+    junk,      // Forged, for another mesh, or beyond its author's limit.
+};
 
 struct Accuser {
     base::EndpointId id;

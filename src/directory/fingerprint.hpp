@@ -1,9 +1,8 @@
 #pragma once
 
 // Fingerprints of sets of (id, sequence), as wire/mesh.hpp defines them: the sum modulo 2^128 of each item's hash. The
-// sum is read and written big-endian. A member may choose its own sequence, but to make two different sets sum up alike
-// it would have to find a collision among 2^128; and all it would gain is that a peer learns of a difference later, by
-// gossip.
+// sum is read and written big-endian. A member with many keys can make two different sets sum up alike (Wagner, "A
+// Generalized Birthday Problem", CRYPTO 2002). It only gains that a peer learns of a difference later, by gossip.
 
 #include <cstdint>
 

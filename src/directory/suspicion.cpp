@@ -32,7 +32,7 @@ base::Duration Suspicions::timeout(std::size_t accusers) const {
 }
 
 Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequence, const Accuser& accuser,
-                            base::TimePoint now) {
+                            base::TimePoint now, Weight weight) {
     auto found = suspicions_.find(accused);
     const bool begins = found == suspicions_.end();
     if (begins) {
@@ -41,7 +41,6 @@ Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequ
         found = suspicions_.emplace(accused, std::move(fresh)).first;
     }
     Suspicion& suspicion = found->second;
-    suspicion.sequence = std::max(suspicion.sequence, sequence);
     const auto known = std::find_if(suspicion.accusers.begin(), suspicion.accusers.end(),
                                     [&](const Accuser& other) { return other.id == accuser.id; });
     if (known != suspicion.accusers.end()) {
@@ -50,9 +49,10 @@ Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequ
     } else {
         if (suspicion.accusers.size() >= kAccusersMax) return Accepted::known;
         suspicion.accusers.push_back(accuser);
-        suspicion.verdict_at = std::min(suspicion.verdict_at, suspicion.since + timeout(suspicion.accusers.size()));
+        suspicion.weight += static_cast<std::size_t>(weight);
+        suspicion.verdict_at = std::min(suspicion.verdict_at, suspicion.since + timeout(suspicion.weight / 2));
     }
-    if (accuser.phase == wire::AccusationPhase::confirmed)
+    if (accuser.phase == wire::AccusationPhase::confirmed && weight == Weight::full)
         suspicion.verdict_at = std::min(suspicion.verdict_at, now + config_.suspicion_min);
     refresh_next();
     return begins ? Accepted::begun : Accepted::joined;

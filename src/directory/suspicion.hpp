@@ -4,7 +4,9 @@
 // as in Lifeguard (Dadgar, Phillips, Currey 2018), section IV-B: with C accusers beyond the first and K =
 //   suspicion_accusers - 1, timeout = max(min, max - (max - min) * log(C + 1) / log(K + 1)),
 // counted from the first accusation. A confirmed accusation brings the verdict to at most suspicion_min from when it
-// came, never to now: the accused can always answer, whoever lies.
+// came, never to now: the accused can always answer, whoever lies. An accuser may count half, or not at all; its
+// confirmation then shortens nothing. A suspicion keeps the sequence with which it began: else a stream of accusations
+// would stay ahead of every refutation.
 
 #include <cstddef>
 #include <map>
@@ -24,8 +26,10 @@ struct Suspicion {
     base::TimePoint since;
     base::TimePoint verdict_at;
     telemetry::Life life;
+    std::size_t weight = 0;  // Of all accusers, in halves.
 };
 
+enum class Weight : std::uint8_t { none = 0, half = 1, full = 2 };
 enum class Accepted : std::uint8_t { begun, joined, known, full };
 
 class Suspicions {
@@ -33,7 +37,7 @@ public:
     Suspicions(const Config& config, telemetry::Ledger& ledger) : config_(config), ledger_(ledger) {}
 
     Accepted accuse(const base::EndpointId& accused, wire::Sequence sequence, const Accuser& accuser,
-                    base::TimePoint now);
+                    base::TimePoint now, Weight weight = Weight::full);
     bool erase(const base::EndpointId& accused);
     // The accused whose verdict is due, in order of ids.
     [[nodiscard]] std::vector<base::EndpointId> due(base::TimePoint now) const;

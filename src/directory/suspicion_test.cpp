@@ -128,9 +128,9 @@ TEST(Suspicion, AConfirmedAccusationShortensButNeverKillsAtOnce) {
     node.hear(signed_digest(1, 11), at(1999ms));  // Alive, whatever was said.
     node.run_until(at(5s));
     EXPECT_TRUE(node.knows(1));
-    node.hear(signed_accusation(2, id(1), 11), at(6s));
-    node.hear(signed_accusation(2, id(1), 11, AccusationPhase::confirmed), at(6200ms));
-    node.run_until(at(7200ms));
+    node.hear(signed_accusation(2, id(1), 11), at(7s));  // Its grace is over.
+    node.hear(signed_accusation(2, id(1), 11, AccusationPhase::confirmed), at(7200ms));
+    node.run_until(at(8200ms));
     EXPECT_FALSE(node.knows(1));
 }
 

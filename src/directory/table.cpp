@@ -26,6 +26,7 @@ Entry& Table::put(const wire::Statement& statement, Source source, base::TimePoi
     entry.envelope = statement.envelope;
     entry.hash = FingerprintSum::of(statement.signer, digest.sequence);
     entry.source = source;
+    entry.hearsay_accusations = 0;
     entry.heard_at = now;
     names_.insert(digest.type, statement.signer);
     schedule(statement.signer, entry, now);

@@ -33,6 +33,9 @@ struct Entry {
     std::optional<base::TimePoint> stale_at;  // Never for this node itself.
     base::TokenBucket digests;                // What the member may still say about itself,
     base::TokenBucket accusations;            // and about others.
+    std::size_t hearsay_accusations = 0;      // Against this digest: rule 17 of directory.hpp.
+    bool is_update = false;                   // By gossip, so that the member has said it about when it was heard.
+    base::TimePoint grace_until = base::TimePoint::min();  // Rule 16.
     telemetry::Life life;
 };
 

@@ -44,11 +44,31 @@ void HyParView::on_message(const EndpointId& from, const wire::MembershipMessage
     start_shuffle_timer(now);
     std::erase_if(requests_, [now](const Request& r) { return r.kind == RequestKind::answer && r.until <= now; });
     ++counters_.received[message.index()];
-    std::visit([&](const auto& m) { on(from, m, now, out); }, message);
+    if (is_within_budget(from, message, now)) {
+        std::visit([&](const auto& m) { on(from, m, now, out); }, message);
+    } else {
+        ++counters_.refused_rate;
+        if (!wants(from) && !parted_lately(from, now)) send_disconnect(from, Parting::alive, now, out);
+    }
     const bool let_go = !out.empty() && out.back() == Effect(DisconnectPeer{from});
     if (!std::holds_alternative<wire::Disconnect>(message) && !wants(from) && !let_go)
         out.emplace_back(DisconnectPeer{from});
     update_refill_timer(now);
+}
+
+// These messages make this node evict a neighbour, or make some node dial.
+bool HyParView::is_within_budget(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now) {
+    const bool walks =
+        std::holds_alternative<wire::ForwardJoin>(message) || std::holds_alternative<wire::Shuffle>(message);
+    const auto* neighbor = std::get_if<wire::Neighbor>(&message);
+    const bool insists = neighbor != nullptr && neighbor->priority == wire::Priority::high && !wants(from);
+    if (!config_.source_of || !(walks || insists || std::holds_alternative<wire::Join>(message))) return true;
+    const auto source = config_.source_of(from);
+    if (!source) return true;
+    if (walks && is_active(from)) return walks_.take(*source, now);
+    if (joins_.take(*source, now)) return true;
+    evictions_.on_demand(base::network_of(*source), now);
+    return false;
 }
 
 void HyParView::on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out) {
@@ -83,7 +103,7 @@ void HyParView::quit(TimePoint now, Effects& out) {
     connected_ = false;
     shuffle_at_.reset();
     former_.clear();
-    active_since_.clear();
+    tenures_.clear();
     update_refill_timer(now);
 }
 
@@ -193,7 +213,10 @@ bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint no
     if (has_request(to)) return false;
     if (requests_.size() >= kRequestsMax) {
         ++counters_.refused_requests_full;
-        return false;
+        // Walks cause asks, so a peer can have as many as it likes. They must not keep a Join from being answered.
+        const auto oldest_ask = std::ranges::find(requests_, RequestKind::ask, &Request::kind);
+        if (kind == RequestKind::ask || oldest_ask == requests_.end()) return false;
+        requests_.erase(oldest_ask);
     }
     const Duration hold = kind == RequestKind::answer ? config_.answer_hold : request_timeout_;
     requests_.push_back({to, now + hold, kind, now});

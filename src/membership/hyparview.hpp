@@ -35,11 +35,14 @@
 //   fill the view until the last live link is evicted. A mass join at the start of a swarm spreads as in the paper.
 // - A walk that cannot go on ends here instead of vanishing; walks are never longer than our own would be; a message
 //   that names this node as newcomer or origin is refused.
+// - The neighbour that makes room is not quite random (eviction.hpp). Each host has a budget of joins and of walks that
+//   it hands on (base/strangers.hpp). A peer beyond it is told of other peers, and disconnected.
 // - All lists, tables and data of peers are bounded; see the limits below and in views.hpp.
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <variant>
@@ -48,7 +51,9 @@
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
 #include "base/rng.hpp"
+#include "base/strangers.hpp"
 #include "base/time.hpp"
+#include "membership/eviction.hpp"
 #include "membership/views.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/gossip.hpp"
@@ -59,7 +64,7 @@ using base::Duration;
 using base::TimePoint;
 using namespace std::chrono_literals;
 
-// Unanswered Neighbor messages at a time. Full: the request is not sent, and counted.
+// Unanswered Neighbor messages at a time. Full: one that a walk caused is given up, and counted.
 inline constexpr std::size_t kRequestsMax = 64;
 // Peers taken from one Shuffle or ShuffleReply (iroh sends 8), and given in a reply: more is ignored and counted.
 inline constexpr std::size_t kShuffleTakenMax = 16;
@@ -97,6 +102,8 @@ struct Config {
     std::size_t take_back_tries = 20;    // so often: longer than iroh takes to notice that its neighbours are dead.
     Duration walk_end_after = 30s;       // Ours: in the topic for so long, a node with room ends newcomers' walks.
     Duration parting_hold = 1s;          // Ours: how long a Disconnect is remembered, a few round trips.
+    // From where a connected peer sends. Empty, or no answer: it has no budget, and all such are of one network.
+    std::function<std::optional<base::SocketAddr>(const EndpointId&)> source_of{};
 };
 
 enum class DownReason : std::uint8_t {
@@ -155,6 +162,7 @@ struct Counters {
     std::uint64_t refused_list_excess = 0;    // Peers beyond kShuffleTakenMax in one message.
     std::uint64_t refused_requests_full = 0;  // Neighbor messages not sent: kRequestsMax.
     std::uint64_t refused_view_full = 0;      // Low-priority Neighbor without room, as the paper wants.
+    std::uint64_t refused_rate = 0;           // Joins and walks beyond the budget of their host.
     std::uint64_t passive_replaced = 0;       // Entries of a full passive view that gave way.
     std::uint64_t request_timeouts = 0;
     std::uint64_t evictions = 0;       // Active peers that gave way.
@@ -191,6 +199,8 @@ public:
     [[nodiscard]] bool wants(const EndpointId& peer) const;
     // In the topic for walk_end_after: the joins of a common start are over.
     [[nodiscard]] bool of_standing(TimePoint now) const;
+    // The network that floods this node with newcomers, if fewer than half of the places are held by others.
+    [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;
     [[nodiscard]] std::size_t requests() const { return requests_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
@@ -236,7 +246,9 @@ private:
 
     Taken add_active(const EndpointId& peer, const std::optional<wire::PeerData>& data, wire::Priority priority,
                      Reply reply, TimePoint now, Effects& out);
-    void evict_random(TimePoint now, Effects& out);
+    [[nodiscard]] bool is_within_budget(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now);
+    [[nodiscard]] base::SocketAddr network_of(const EndpointId& peer) const;
+    void evict_for(const base::SocketAddr& newcomers_network, TimePoint now, Effects& out);
     void remember_former(const EndpointId& peer, Duration ask_after, TimePoint now);
     void take_back(TimePoint now, Effects& out);
     [[nodiscard]] bool is_former(const EndpointId& peer) const;
@@ -270,8 +282,10 @@ private:
     std::optional<TimePoint> started_at_;  // With the shuffle timer: the first input of this stay in the topic.
     std::optional<TimePoint> shuffle_at_;
     std::optional<TimePoint> refill_at_;
-    std::map<EndpointId, TimePoint> active_since_;  // Of the active peers.
-    std::vector<Former> former_;                    // Oldest first; welcome beyond the capacity when they answer.
+    std::map<EndpointId, Tenure> tenures_;  // Of the active peers.
+    std::vector<Former> former_;            // Oldest first; welcome beyond the capacity when they answer.
+    EvictionPolicy evictions_;
+    base::SourceBudget joins_{base::strangers::kJoins}, walks_{base::strangers::kWalks};
     Duration refill_backoff_;
     bool connected_ = false;
     Counters counters_;

@@ -14,9 +14,10 @@ HyParView::Taken HyParView::add_active(const EndpointId& peer, const std::option
         const bool invited = reply == Reply::no && (is_former(peer) || of_standing(now));
         const std::size_t room = invited ? config_.active_view_max : config_.active_view_capacity;
         if (priority == wire::Priority::low && active().size() >= room) return Taken::no;
-        if (priority == wire::Priority::high && active().size() >= room) evict_random(now, out);
+        const base::SocketAddr network = network_of(peer);
+        if (priority == wire::Priority::high && active().size() >= room) evict_for(network, now, out);
         views_.add_active(peer);
-        active_since_[peer] = now;
+        tenures_[peer] = {network, now};
         std::erase_if(former_, [&peer](const Former& f) { return f.peer == peer; });
         out.emplace_back(NeighborUp{peer, priority});
         if (!connected_) {
@@ -29,19 +30,37 @@ HyParView::Taken HyParView::add_active(const EndpointId& peer, const std::option
     return Taken::yes;
 }
 
-void HyParView::evict_random(TimePoint now, Effects& out) {
-    const EndpointId victim = views_.active()[rng_.index(active().size())];
+base::SocketAddr HyParView::network_of(const EndpointId& peer) const {
+    const auto source = config_.source_of ? config_.source_of(peer) : std::nullopt;
+    return base::network_of(source.value_or(base::SocketAddr{}));
+}
+
+std::optional<base::SocketAddr> HyParView::crowded_by(TimePoint now) const {
+    const auto network = evictions_.flooded_by(now);
+    if (!network || network->is_unspecified()) return std::nullopt;
+    const auto is_other = [&](const auto& entry) { return entry.second.network != *network; };
+    const auto others = static_cast<std::size_t>(std::ranges::count_if(tenures_, is_other));
+    return others * 2 < config_.active_view_capacity ? network : std::nullopt;
+}
+
+void HyParView::evict_for(const base::SocketAddr& newcomers_network, TimePoint now, Effects& out) {
+    std::vector<Tenure> neighbors;
+    for (const EndpointId& peer : active())
+        neighbors.push_back(tenures_.at(peer));
+    const auto chosen = evictions_.choose(neighbors, config_.active_view_max, newcomers_network, now, rng_);
+    if (!chosen) return;
+    const EndpointId victim = active()[*chosen];
     ++counters_.evictions;
     out.emplace_back(NeighborDown{victim, DownReason::evicted});
     count(views_.demote(victim));
     send_disconnect(victim, Parting::alive, now, out);
     mark_closing(victim);
     remember_former(victim, config_.take_back_after, now);
-    active_since_.erase(victim);
+    tenures_.erase(victim);
 }
 
 void HyParView::remember_former(const EndpointId& peer, Duration ask_after, TimePoint now) {
-    if (now - active_since_.at(peer) < config_.settled_after) return;
+    if (now - tenures_.at(peer).since < config_.settled_after) return;
     if (former_.size() >= kFormerMax) former_.erase(former_.begin());
     former_.push_back({peer, now + ask_after, 0});
 }
@@ -71,7 +90,7 @@ void HyParView::lose_active(const EndpointId& peer, DownReason reason, TimePoint
     out.emplace_back(NeighborDown{peer, reason});
     out.emplace_back(DisconnectPeer{peer});
     if (reason == DownReason::disconnected) remember_former(peer, config_.take_back_interval, now);
-    active_since_.erase(peer);
+    tenures_.erase(peer);
     const bool was_closing = closing_.erase(peer);
     if (reason == DownReason::disconnected || (reason == DownReason::connection_closed && was_closing)) {
         count(views_.demote(peer));

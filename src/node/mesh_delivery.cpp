@@ -52,6 +52,15 @@ delivery::Standing MeshDelivery::standing(const base::EndpointId& id) const {
                                                                   : delivery::Standing::good;
 }
 
+delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Resolution found) {
+    const auto parts = wire::split_name(name);
+    if (!parts || parts->digits.empty() || !found || found->size() != 1) return found;
+    const auto [pin, is_new] = pins_.try_emplace(name, found->front().id);
+    if (pin->second != found->front().id) return fails(delivery::ResolveFailure::ambiguous);
+    if (const auto oldest = is_new ? pinned_in_order_.push_drop_oldest(name) : std::nullopt) pins_.erase(*oldest);
+    return found;
+}
+
 // Rules 1 and 2, for the own mesh.
 delivery::Resolution MeshDelivery::candidates(std::string_view name) const {
     if (const auto id = wire::parse_chunk_target(name)) return std::vector<delivery::Candidate>{{*id, standing(*id)}};

@@ -14,13 +14,17 @@
 //     still answers what crossed the goodbye on its way: it counts as gone when its session ends, at most kGoodbyeMax
 //     later.
 //  5. Messages that the node itself sends (mesh_publications.hpp) have ends like all others, which are not reported.
+//  6. Six digits are 24 bits: a key with the same ones is made in minutes. So the first node that a name with digits
+//     meant is remembered, for the last kPinnedNamesMax names. For any other node, this name is then ambiguous.
 
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/bounded.hpp"
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
@@ -31,6 +35,8 @@
 namespace grapevine::node {
 
 inline constexpr base::Duration kGoodbyeMax = std::chrono::milliseconds(1500);  // As long as a stack takes to leave.
+
+inline constexpr std::size_t kPinnedNamesMax = 16384;  // Only the application adds to them.
 
 // By its own word.
 bool is_over_budget(const wire::Load& load);
@@ -48,6 +54,8 @@ public:
 
     // Rules 1 and 2, for the own mesh.
     [[nodiscard]] delivery::Resolution candidates(std::string_view name) const;
+    // Rule 6: what remains of an answer for this name.
+    [[nodiscard]] delivery::Resolution pinned(const std::string& name, delivery::Resolution found);
     // Rule 3. True the first time.
     [[nodiscard]] bool begin_own_session() { return !std::exchange(has_own_session_, true); }
 
@@ -66,6 +74,8 @@ private:
     delivery::Incarnation incarnation_;
     delivery::Outbox outbox_;
     delivery::Inbox inbox_;
+    std::map<std::string, base::EndpointId> pins_;
+    base::BoundedQueue<std::string> pinned_in_order_{kPinnedNamesMax};
     bool has_own_session_ = false;
     std::map<base::EndpointId, base::TimePoint> parted_;  // Until then. Peers of the outbox.
 };

@@ -107,5 +107,22 @@ TEST_F(MeshDeliveryTest, OneInputDoesABoundedAmountOfWork) {
     EXPECT_EQ(node_.deliveries_in_hand(), 0U);
 }
 
+TEST(MeshDelivery, ANameThatWasUsedNeverMeansAnotherNode) {
+    base::Rng rng{1};
+    telemetry::Ledger ledger;
+    const base::SecretKey secret = key(1);
+    const directory::Directory directory({"mesh1", "broker", {}}, secret, rng, ledger);
+    MeshDelivery mesh(directory, {}, rng);
+    const std::vector<delivery::Candidate> honest{{key(2).id()}};
+    std::vector<delivery::Candidate> impostor = honest;
+    impostor[0].id.bytes[31] ^= 1U;
+    const std::string name = "mesh2.broker." + honest[0].id.short_hex(6);
+    EXPECT_TRUE(mesh.pinned(name, honest));
+    EXPECT_EQ(mesh.pinned(name, impostor).error(), delivery::ResolveFailure::ambiguous);
+    EXPECT_TRUE(mesh.pinned(name, honest));
+    EXPECT_TRUE(mesh.pinned("mesh2.broker", honest));
+    EXPECT_TRUE(mesh.pinned("mesh2.broker", impostor));
+}
+
 }  // namespace
 }  // namespace grapevine::node

@@ -124,14 +124,14 @@ std::vector<paths::KnownPeer> MeshFabric::known_gateways(base::TimePoint now) co
 
 void MeshFabric::ask_for_delivery(delivery::QuestionId question, fabric::QuestionId id, std::string_view name,
                                   base::TimePoint now, fabric::ResolverEffects& out) {
-    for_delivery_[id] = question;
+    for_delivery_[id] = {question, std::string(name)};
     resolver_.ask(id, name, now + kDeliveryQuestionMax, now, out);
 }
 
-std::optional<delivery::QuestionId> MeshFabric::delivery_question(fabric::QuestionId question) {
+std::optional<delivery::Resolve> MeshFabric::delivery_question(fabric::QuestionId question) {
     const auto it = for_delivery_.find(question);
     if (it == for_delivery_.end()) return std::nullopt;
-    const delivery::QuestionId asked = it->second;
+    delivery::Resolve asked = std::move(it->second);
     for_delivery_.erase(it);
     return asked;
 }

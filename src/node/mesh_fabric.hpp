@@ -50,7 +50,7 @@ public:
     void ask_for_delivery(delivery::QuestionId question, fabric::QuestionId id, std::string_view name,
                           base::TimePoint now, fabric::ResolverEffects& out);
     // The outbox's question that this one stands for, once.
-    std::optional<delivery::QuestionId> delivery_question(fabric::QuestionId question);
+    std::optional<delivery::Resolve> delivery_question(fabric::QuestionId question);
 
     // Nobody answers where a node of another mesh was said to be. False: no gateway said so lately.
     bool look_again(const base::EndpointId& peer, base::TimePoint now, fabric::ResolverEffects& out);
@@ -86,7 +86,7 @@ private:
     fabric::Resolver resolver_;
     paths::RememberedPeers remembered_;
     paths::Connectivity connectivity_ = paths::Connectivity::isolated;
-    std::map<fabric::QuestionId, delivery::QuestionId> for_delivery_;
+    std::map<fabric::QuestionId, delivery::Resolve> for_delivery_;
     std::map<fabric::QuestionId, base::EndpointId> looking_again_;  // For each dial one at most.
     std::uint64_t last_question_ = 0;
 };

@@ -15,6 +15,12 @@ namespace {
 // HyParView's overlays of a thousand nodes have a diameter of about five.
 constexpr double kHopBounds[] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 15};
 
+GossipConfig gossip_config(const Config& config) {
+    GossipConfig gossip;
+    gossip.topic.membership.source_of = config.source_of;
+    return gossip;
+}
+
 base::Status not_for_applications() {
     return base::invalid("topic: the mesh's own topics are not for applications");
 }
@@ -31,7 +37,7 @@ Node::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& rn
       rng_(rng),
       ledger_(ledger),
       limits_(admission::RateConfig{}),
-      gossip_(key.id(), GossipConfig{}, rng, ledger),
+      gossip_(key.id(), gossip_config(config), rng, ledger),
       book_(paths::AddressBookConfig{}),
       monitor_(paths::LinkMonitorConfig{}),
       ports_for_(config.ports_for) {
@@ -55,8 +61,9 @@ void Node::Impl::post_seeds(const base::TopicId& topic, paths::SeedEffects& effe
 }
 
 void Node::Impl::on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message) {
-    if (is_own_topic(topic) && !passes(from, admission::FrameClass::statement)) return;
+    if (is_own_topic(topic) && !takes_gossip(from, topic, message)) return;
     if (!may_speak(from, topic, message)) return;
+    if (is_mesh_topic(topic) && !has_merit(from, message)) return;
     if (is_mesh_topic(topic)) mesh_->exchanges.on_sends_here(from);
     const auto* membership = std::get_if<wire::MembershipMessage>(&message);
     const auto* goodbye = membership == nullptr ? nullptr : std::get_if<wire::Disconnect>(membership);

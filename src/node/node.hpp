@@ -23,6 +23,10 @@
 //  8. HyParView leaves some nodes with few neighbours for good, because all whom they ask are full. Once the joins of
 //     its start are over, such a node asks members whose digests show room, one at a time and ever more rarely, until
 //     it has kNeighborsWanted. It does so when it wakes for its neighbours anyway.
+//  9. A node whose places were taken by a flood of newcomers from one network (membership/eviction.hpp) asks members of
+//     other networks to be its neighbours.
+// 10. Gossip passes a statement on only if the directory finds some merit in it. Else a flood of junk would use up the
+//     limits that honest neighbours have with each other, and refutations would be lost with it.
 
 #include <functional>
 #include <memory>
@@ -69,6 +73,8 @@ struct Config {
     std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
     // The address at which messages reach the peer now, if there is a session; may be empty. Told of messages.
     std::function<std::optional<base::SocketAddr>(const base::EndpointId&)> address_of{};
+    // From where the peer sends gossip, if there is a link; may be empty.
+    std::function<std::optional<base::SocketAddr>(const base::EndpointId&)> source_of{};
     // Whether ports may be guessed now to reach the peer (paths/port_guessing.hpp); may be empty.
     std::function<wire::OuterPorts(const base::EndpointId&)> ports_for{};
 };
@@ -290,6 +296,8 @@ public:
     [[nodiscard]] std::optional<directory::Twin> twin() const;
     // True while any topic has a use for a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const;
+    [[nodiscard]] bool is_neighbor(const base::EndpointId& peer) const;  // In any topic.
+    [[nodiscard]] const paths::AddressBook& address_book() const;
     [[nodiscard]] bool is_eager(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<Figure> figures() const;
     [[nodiscard]] static base::TopicId topic_of_mesh(std::string_view mesh);

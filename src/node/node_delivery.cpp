@@ -83,7 +83,7 @@ void Node::Impl::resolve(const delivery::Resolve& asked) {
     const auto parts = wire::split_name(asked.name);
     if (parts && parts->mesh != mesh_->config.mesh) return ask_elsewhere(asked.question, asked.name);
     MeshDelivery& mesh = mesh_->delivery;
-    mesh.outbox().on_resolved(asked.question, mesh.candidates(asked.name), now_, work_.outbox);
+    mesh.outbox().on_resolved(asked.question, mesh.pinned(asked.name, mesh.candidates(asked.name)), now_, work_.outbox);
 }
 
 // Rule 5 of mesh_delivery.hpp.

@@ -144,8 +144,9 @@ void Node::Impl::on_done(fabric::Done& done) {
     if (const auto sought = mesh_->fabric.looked_again(done.question)) return work_.tell(FoundAgain{*sought});
     if (on_watch_question(done)) return;
     const auto asked = mesh_->fabric.delivery_question(done.question);
-    if (asked) return mesh_->delivery.outbox().on_resolved(*asked, resolution_of(done.outcome), now_, work_.outbox);
-    work_.tell(std::move(done));
+    if (!asked) return work_.tell(std::move(done));
+    auto found = mesh_->delivery.pinned(asked->name, resolution_of(done.outcome));
+    mesh_->delivery.outbox().on_resolved(asked->question, std::move(found), now_, work_.outbox);
 }
 
 fabric::QuestionId Node::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, Effects& out) {

@@ -5,8 +5,8 @@
 //
 // node.cpp has topics and links, and Node's own functions; the other parts of a mesh have their own: directory and
 // seeds (node_mesh.cpp), other meshes (node_fabric.cpp), messages (node_delivery.cpp), publications (node_publish.cpp),
-// who may be in the mesh (node_admission.cpp), watching and being watched (node_watch.cpp). What peers say on exchanges
-// is for the services (service.hpp).
+// who may be in the mesh (node_admission.cpp), watching and being watched (node_watch.cpp), limits of gossip
+// (node_strangers.cpp). What peers say on exchanges is for the services (service.hpp).
 
 #include <map>
 #include <memory>
@@ -49,6 +49,7 @@ inline std::string text_of(directory::Source source) {
 
 struct ServiceCounters {
     std::uint64_t refused_rate = 0, refused_visitor = 0, refused_host = 0;
+    std::uint64_t refused_stray = 0;  // Broadcasts of peers that are no neighbours, or not meant for the whole mesh.
 };
 
 class Node::Impl {
@@ -102,6 +103,7 @@ public:
     [[nodiscard]] bool is_backbone(const base::TopicId& topic) const { return mesh_ && mesh_->fabric.topic() == topic; }
     [[nodiscard]] bool is_mesh_topic(const base::TopicId& topic) const { return mesh_ && mesh_->topic == topic; }
     [[nodiscard]] std::vector<base::EndpointId> mesh_neighbors() const;
+    [[nodiscard]] bool is_neighbor_anywhere(const base::EndpointId& peer) const;
     [[nodiscard]] bool is_mesh_neighbor(const base::EndpointId& peer) const;
     [[nodiscard]] bool passes(const base::EndpointId& peer, admission::FrameClass frames) {
         return limits_.take(peer, frames, now_) == base::Admitted::yes;
@@ -138,6 +140,7 @@ public:
         std::vector<Service*> services;
         base::TimePoint top_up_at;  // Rule 8: not before.
         base::Duration top_up_backoff = kTopUpMin;
+        base::TimePoint resist_at;  // Rule 9: not before.
         base::TokenBucket denials_told;
         std::map<base::EndpointId, Denial> denials;  // The last ones; at most kDenialsKept.
         base::TokenBucket refusals_told;
@@ -203,6 +206,7 @@ public:
     Work work_;
     std::optional<base::TimePoint> work_at_;  // For what was too much for one input.
     ExchangeId newest_theirs_{};
+    base::TokenBucket strays_;
     ServiceCounters service_counters_;
 
 private:
@@ -234,7 +238,12 @@ private:
     void subscribe(const base::TopicId& topic, const wire::EndpointAddr* via,
                    paths::AddressSource source = paths::AddressSource::ticket);
     void abandon(const base::EndpointId& peer);
-    [[nodiscard]] bool is_neighbor_anywhere(const base::EndpointId& peer) const;
+
+    // node_strangers.cpp
+    [[nodiscard]] bool takes_gossip(const base::EndpointId& from, const base::TopicId& topic,
+                                    const wire::TopicMessage& message);
+    [[nodiscard]] bool has_merit(const base::EndpointId& from, const wire::TopicMessage& message);
+    void resist_eclipse();
 
     // node_admission.cpp
     void carry_out(admission::Effects& effects);

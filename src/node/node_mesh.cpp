@@ -391,6 +391,7 @@ void Node::Impl::mesh_deadline() {
     for (const auto& attempt : tries)
         subscribe(mesh_->topic, &attempt.peer, paths::AddressSource::remembered);
     top_up_neighbors();
+    resist_eclipse();
 }
 
 }  // namespace grapevine::node

@@ -108,6 +108,14 @@ bool Node::wants(const base::EndpointId& peer) const {
     return impl_->gossip_.wants(peer);
 }
 
+bool Node::is_neighbor(const base::EndpointId& peer) const {
+    return impl_->is_neighbor_anywhere(peer);
+}
+
+const paths::AddressBook& Node::address_book() const {
+    return impl_->book_;
+}
+
 std::size_t Node::directory_size() const {
     return impl_->mesh_ ? impl_->mesh_->directory.size() : 0;
 }
@@ -154,6 +162,7 @@ void append(std::vector<Figure>& figures, const std::string& prefix, const Topic
             {"evictions", m.evictions},
             {"isolations", m.isolations},
             {"request_timeouts", m.request_timeouts},
+            {"refused_rate", m.refused_rate},
             {"refused_own_id", m.refused_own_id},
             {"refused_data_oversize", m.refused_data_oversize},
             {"refused_list_excess", m.refused_list_excess}});
@@ -380,6 +389,7 @@ std::vector<Figure> Node::Impl::figures() const {
            {{"refused_rate", service_counters_.refused_rate},
             {"refused_visitor", service_counters_.refused_visitor},
             {"refused_host", service_counters_.refused_host},
+            {"refused_stray", service_counters_.refused_stray},
             {"pings_answered", mesh_->pings.counters().pings_answered},
             {"echoes_answered", mesh_->pings.counters().echoes_answered},
             {"syncs_served", exchanges.served},

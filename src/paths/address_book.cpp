@@ -100,6 +100,16 @@ std::vector<Candidate> AddressBook::candidates(const base::EndpointId& id, base:
     return result;
 }
 
+bool AddressBook::vouches(AddressSource source, const base::EndpointId& id, const base::SocketAddr& addr,
+                          base::TimePoint now) const {
+    const auto endpoint = endpoints_.find(id);
+    if (endpoint == endpoints_.end()) return false;
+    return std::ranges::any_of(endpoint->second.addresses, [&](const Address& known) {
+        const auto* direct = std::get_if<base::SocketAddr>(&known.addr);
+        return direct != nullptr && *direct == addr && known.vouched_until[static_cast<std::size_t>(source)] > now;
+    });
+}
+
 // Rule 4.
 void AddressBook::add_on_this_machine(std::vector<Candidate>& candidates) const {
     std::vector<Candidate> here;

@@ -89,6 +89,9 @@ public:
 
     // Best first.
     [[nodiscard]] std::vector<Candidate> candidates(const base::EndpointId& id, base::TimePoint now);
+    // Whether this source vouches for the address.
+    [[nodiscard]] bool vouches(AddressSource source, const base::EndpointId& id, const base::SocketAddr& addr,
+                               base::TimePoint now) const;
     // Those to dial: at most dialled_max.
     [[nodiscard]] std::vector<base::SocketAddr> to_dial(const base::EndpointId& id, base::TimePoint now);
 

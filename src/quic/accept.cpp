@@ -4,8 +4,9 @@
 // - Nothing is ever sent that is larger than three times what came (RFC 9000 section 8.1); a stateless reset is smaller
 //   than its cause, so that two endpoints cannot reset each other for ever (section 10.3.3).
 // - Every kind of answer has a rate limit of its own. Whatever is dropped is counted by cause.
-// - A new connection passes, in this order: shutdown, the limit of connections, the token (Retry), the limit of
-//   handshakes. From Limits::retry_above_handshakes on, only a client that proved its address gets any state.
+// - A new connection passes, in this order: shutdown, the limit of connections, the budget of its host, the token
+//   (Retry), the limit of handshakes (unproven.hpp). From Limits::retry_above_handshakes on, only a client that proved
+//   its address gets any state. A part of all connections is kept for this endpoint's own dials.
 
 #include <algorithm>
 
@@ -22,6 +23,7 @@ constexpr std::size_t kResetBytesMin = NGTCP2_MIN_STATELESS_RESET_RANDLEN + NGTC
 // A reset looks like an ordinary short packet; more bytes would hide nothing better.
 constexpr std::size_t kResetBytesMax = 43;
 constexpr base::Duration kTokenLifetime = base::Duration(std::chrono::seconds(10));
+constexpr std::size_t kKeptForDials = 16;  // One in so many of Limits::connections_max.
 constexpr base::RateLimit kAnswerRate{100, 100};
 constexpr base::RateLimit kRetryRate{5000, 256};
 
@@ -63,26 +65,59 @@ void Endpoint::Impl::on_unknown_short(const ReceivedPacket& packet, base::TimePo
 }
 
 void Endpoint::Impl::on_initial(const ReceivedPacket& packet, const ngtcp2_pkt_hd& header, base::TimePoint now) {
-    if (!may_accept()) return;
+    if (!may_accept(packet.remote, now)) return;
     Accepting accepting{header, header.dcid, false, packet.local, packet.remote};
     if (!check_token(packet, accepting, now)) return;
-    const Limits& limits = shared_.config.limits;
-    if (!accepting.after_retry && handshakes_ >= limits.retry_above_handshakes)
+    const bool is_crowded = unproven_.handshakes() >= shared_.config.limits.retry_above_handshakes;
+    if (!accepting.after_retry && (is_crowded || !unproven_.takes_unvalidated(now)))
         return answer_retry(packet, header, now);
-    if (handshakes_ >= limits.handshakes_max) {
-        ++shared_.counters.dropped_handshake_limit;
-        return;
-    }
-    accept(packet, accepting, now);
+    if (make_room_for_handshake(packet.remote, now)) accept(packet, accepting, now);
 }
 
-bool Endpoint::Impl::may_accept() {
+bool Endpoint::Impl::make_room_for_handshake(const base::SocketAddr& source, base::TimePoint now) {
+    if (unproven_.handshakes() < shared_.config.limits.handshakes_max) return true;
+    const auto other = unproven_.handshakes() > 0 ? unproven_.handshake_to_go(source, now) : std::nullopt;
+    ++(other ? shared_.counters.dropped_unproven : shared_.counters.dropped_handshake_limit);
+    if (other) close(*other, CloseCause::application_local, 0, "too many handshakes", now);
+    return other.has_value();
+}
+
+// A client that stayed at one host has received the handshake there.
+void Endpoint::Impl::on_established(Connection& connection, base::TimePoint now) {
+    unproven_.on_established(connection.ref(), connection.has_moved() ? Validated::no : Validated::yes, now);
+    if (!shared_.config.awaits_proof) (void)unproven_.on_proven(connection.ref(), Proof::application);
+}
+
+void Endpoint::Impl::close_unproven(base::TimePoint now) {
+    while (const auto ref = unproven_.connection_to_go(now)) {
+        ++shared_.counters.dropped_unproven;
+        unproven_.on_closed(*ref);
+        close(*ref, CloseCause::application_local, 0, "the connection was not used", now);
+    }
+}
+
+void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {
+    if (!unproven_.on_proven(ref, proof)) return;
+    if (Connection* connection = touch(ref)) connection->open_window();
+}
+
+void Endpoint::Impl::fine(ConnectionRef ref, base::TimePoint now) {
+    const Connection* connection = find(ref);
+    if (connection != nullptr) unproven_.fine(connection->remote(), clamp(now));
+}
+
+bool Endpoint::Impl::may_accept(const base::SocketAddr& source, base::TimePoint now) {
     if (shut_down_ || shared_.tls.alpns().empty()) {
         ++shared_.counters.dropped_shutdown;
         return false;
     }
-    if (connections_.size() >= shared_.config.limits.connections_max) {
+    const std::size_t all = shared_.config.limits.connections_max;
+    if (connections_.size() >= all - all / kKeptForDials) {
         ++shared_.counters.dropped_connection_limit;
+        return false;
+    }
+    if (!unproven_.can_pay(source, now)) {
+        ++shared_.counters.dropped_source_limit;
         return false;
     }
     return true;
@@ -112,7 +147,7 @@ void Endpoint::Impl::accept(const ReceivedPacket& packet, const Accepting& accep
         return;
     }
     ++shared_.counters.handshakes_started;
-    ++handshakes_;
+    unproven_.on_accepted(ref, packet.remote, accepting.after_retry ? Validated::yes : Validated::no, now);
     connections_[ref] = std::move(*made);
     deliver(ref, packet, now);
 }

@@ -42,6 +42,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     }
     if (origin_ == Origin::outgoing && !steering_ && !is_tried) remote_ = packet.remote;
     bytes_received_ += packet.payload.size();
+    if (may_send_ && packet.remote == remote_) *may_send_ += kAmplificationMax * packet.payload.size();
     const NativePath native{NativeAddr(packet.local), NativeAddr(packet.remote)};
     const bool true_path = origin_ == Origin::incoming && established_ && !steering_;
     const ngtcp2_path path = true_path ? native.view() : *ngtcp2_conn_get_path(conn_);
@@ -71,6 +72,10 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
 
 void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint now) {
     if (origin_ == Origin::incoming && !established_ && now - last_received_ >= kInitialRtt) {
+        if (packet.remote != remote_) {
+            has_moved_ = has_moved_ || base::host_of(packet.remote) != base::host_of(remote_);
+            may_send_ = kAmplificationMax * packet.payload.size();
+        }
         remote_ = packet.remote;
         local_ = packet.local;
     }
@@ -199,6 +204,8 @@ void Connection::announce() {
 int Connection::on_handshake_completed() {
     if (!announced_ && !admit_peer()) return NGTCP2_ERR_CALLBACK_FAILURE;
     established_ = true;
+    may_send_.reset();
+    if (!has_moved_) shared_.dial_budget.on_answered(remote_);
     established_at_ = to_time(last_stamp_);
     starting_ = telemetry::Life();
     dialing_.reset();
@@ -248,6 +255,7 @@ void Connection::end_with_packet(CloseReason reason, const ngtcp2_ccerr& error, 
     if (bytes > 0) {
         ending_->packets.emplace_back(room.begin(), room.begin() + bytes);
         ending_->destination = destination(path.path, info.ecn);
+        limit_amplification(ending_->destination, static_cast<std::size_t>(bytes), now);
         ending_->linger = linger_time();
     }
 }

@@ -46,6 +46,7 @@ inline constexpr base::Duration kInitialRtt = base::Duration(std::chrono::millis
 // Bytes of a packet that are not DATAGRAM payload: short header with a 20-byte id, 4-byte number, frame header, AEAD
 // tag.
 inline constexpr std::size_t kDatagramOverhead = 1 + 20 + 4 + 3 + 16;
+inline constexpr std::size_t kAmplificationMax = 3;  // RFC 9000 section 8.1.
 inline constexpr std::size_t kReasonBytesMax = 256;
 // Of acknowledgements, while packets come: more than most full queues of slow links hold back.
 inline constexpr base::Duration kDeafAfter = base::Duration(std::chrono::seconds(3));
@@ -92,6 +93,7 @@ struct Dialing {
     base::TimePoint started;
     Attempt attempt = Attempt::first;  // Only the first carries early data.
     Purpose purpose = Purpose::peer;
+    std::vector<base::SocketAddr> hearsay_sent{};  // Of DialBudget.
 };
 
 struct ReceivedPacket {
@@ -126,6 +128,9 @@ public:
     void stop_sending(StreamRef ref, std::uint64_t code);
     void consume(StreamRef ref, std::size_t bytes);
     base::Status send_datagram(base::ByteView data);
+    [[nodiscard]] std::size_t unacknowledged(StreamRef ref) const;
+    // Gives the peer the whole window, of which an unproven one has a part.
+    void open_window();
     void ping() { ping_wanted_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
     // True: the dial has ended, to start again with the new ones among them.
@@ -143,6 +148,9 @@ public:
     [[nodiscard]] ConnectionRef ref() const { return ref_; }
     [[nodiscard]] Origin origin() const { return origin_; }
     [[nodiscard]] bool established() const { return established_; }
+    // Incoming: the handshake has followed the client to another host.
+    [[nodiscard]] bool has_moved() const { return has_moved_; }
+    [[nodiscard]] const base::SocketAddr& remote() const { return remote_; }
     [[nodiscard]] bool announced() const { return announced_; }  // Connected was told.
     // Something that the application wants sent, and may be.
     [[nodiscard]] bool has_data() const { return established_ && (!datagrams_.empty() || streams_.any_ready()); }
@@ -240,6 +248,9 @@ private:
     [[nodiscard]] bool early_data_must_wait() const;
     [[nodiscard]] ngtcp2_ssize fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const;
     [[nodiscard]] Destination destination(const ngtcp2_path& path, std::uint8_t ecn) const;
+    // Takes those addresses out that have not answered, and must not get so many bytes more.
+    void limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now);
+    [[nodiscard]] std::uint64_t first_window() const;
 
     void forget_stream(StreamRef ref);
 
@@ -265,6 +276,7 @@ private:
     bool winner_known_ = false;  // Outgoing: remote_ is the address that answered, for good.
     bool ping_wanted_ = false;
     bool is_elsewhere_ = false;  // Steered to another address since the peer was quiet.
+    bool has_moved_ = false;
     bool reset_seen_ = false;
     bool pacing_ = false;  // The last write stopped with more to send.
     bool wants_bidi_ = false;
@@ -290,8 +302,9 @@ private:
     std::optional<Steering> steering_;
     std::vector<base::SocketAddr> also_;  // Tried besides remote_.
     Purpose purpose_ = Purpose::peer;
-    bool has_extensions_ = false;           // Frames are translated.
-    std::unique_ptr<Traversal> traversal_;  // Outgoing to an iroh endpoint, through a relay at first.
+    bool has_extensions_ = false;            // Frames are translated.
+    std::unique_ptr<Traversal> traversal_;   // Outgoing to an iroh endpoint, through a relay at first.
+    std::optional<std::uint64_t> may_send_;  // Incoming, while remote_ is not validated: bytes.
     std::uint64_t bytes_sent_ = 0;
     std::uint64_t bytes_received_ = 0;
     std::uint64_t frames_lost_ = 0;

@@ -27,13 +27,23 @@ ngtcp2_settings Connection::make_settings(base::TimePoint now) const {
     return settings;
 }
 
+std::uint64_t Connection::first_window() const {
+    const std::uint64_t whole = shared_.config.limits.connection_window_bytes;
+    const bool is_unproven = origin_ == Origin::incoming && shared_.config.awaits_proof;
+    return is_unproven ? std::min(whole, base::strangers::kWindowBytes) : whole;
+}
+
+void Connection::open_window() {
+    ngtcp2_conn_extend_max_offset(conn_, shared_.config.limits.connection_window_bytes - first_window());
+}
+
 ngtcp2_transport_params Connection::make_params() const {
     const Limits& limits = shared_.config.limits;
     ngtcp2_transport_params params;
     ngtcp2_transport_params_default(&params);
     params.max_idle_timeout = to_native(shared_.config.idle_timeout);
     params.max_udp_payload_size = kReceiveBytesMax;
-    params.initial_max_data = limits.connection_window_bytes;
+    params.initial_max_data = first_window();
     params.initial_max_stream_data_bidi_local = limits.stream_window_bytes;
     params.initial_max_stream_data_bidi_remote = limits.stream_window_bytes;
     params.initial_max_stream_data_uni = limits.stream_window_bytes;
@@ -96,6 +106,7 @@ base::Result<std::unique_ptr<Connection>> Connection::accept(Shared& shared, Con
 base::Status Connection::start_accept(const Accepting& accepting, base::TimePoint now) {
     remote_ = accepting.remote;
     local_ = accepting.local;
+    if (!accepting.after_retry) may_send_ = 0;
     const ngtcp2_pkt_hd& header = accepting.header;
     const ngtcp2_cid own = shared_.secrets.new_cid();
     ngtcp2_settings settings = make_settings(now);

@@ -51,6 +51,11 @@ base::Result<std::size_t> Connection::write_stream(StreamRef ref, base::ByteView
     return taken;
 }
 
+std::size_t Connection::unacknowledged(StreamRef ref) const {
+    const auto it = streams_.all().find(ref);
+    return it == streams_.all().end() ? 0 : it->second.out.size();
+}
+
 void Connection::reset_stream(StreamRef ref, std::uint64_t code) {
     Stream* stream = streams_.find(ref);
     if (!ending_ && stream != nullptr && !stream->closed) {

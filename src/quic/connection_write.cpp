@@ -47,6 +47,26 @@ Destination Connection::destination(const ngtcp2_path& path, std::uint8_t ecn) c
     return out;
 }
 
+// ngtcp2 counts what a client sent from any address, and knows nothing of a dial's candidates.
+void Connection::limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now) {
+    const std::size_t wanted = to.count;
+    if (may_send_) {
+        if (bytes > *may_send_) to.count = 0;
+        *may_send_ -= bytes * to.count;
+    } else if (dialing_ && !winner_known_ && purpose_ == Purpose::peer && shared_.config.trust_in) {
+        std::vector<DialBudget::Target> targets;
+        for (const base::SocketAddr& address : to.all()) {
+            const Trust trust = shared_.config.trust_in(peer_, address);
+            const bool sent_retry = bytes_received_ > 0 && address == remote_;
+            targets.push_back({address, sent_retry ? std::min(trust, Trust::claimed) : trust});
+        }
+        to.count = 0;
+        for (const base::SocketAddr& address : shared_.dial_budget.choose(targets, dialing_->hearsay_sent, now))
+            to.add(address);
+    }
+    shared_.counters.dropped_amplification += wanted - to.count;
+}
+
 void Connection::write(PacketBatch& batch, base::TimePoint now) {
     if (ending_) return;
     bool ping = std::exchange(ping_wanted_, false) && established_;
@@ -152,6 +172,7 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
         if (std::exchange(tries_also, false))
             for (const base::SocketAddr& address : also_)
                 to.add(address);
+        if (!established_) limit_amplification(to, static_cast<std::size_t>(bytes), now);
         written += static_cast<std::size_t>(bytes);
         bytes_sent_ += static_cast<std::size_t>(bytes) * to.count;
         batch.commit(static_cast<std::size_t>(bytes), to);

@@ -64,6 +64,19 @@ base::Result<std::size_t> Endpoint::write(ConnectionRef connection, StreamRef st
     return found->write_stream(stream, data, fin);
 }
 
+std::size_t Endpoint::unacknowledged(ConnectionRef connection, StreamRef stream) const {
+    const Connection* found = impl_->find(connection);
+    return found == nullptr ? 0 : found->unacknowledged(stream);
+}
+
+void Endpoint::prove(ConnectionRef connection, Proof proof) {
+    impl_->prove(connection, proof);
+}
+
+void Endpoint::fine(ConnectionRef connection, base::TimePoint now) {
+    impl_->fine(connection, now);
+}
+
 void Endpoint::reset_stream(ConnectionRef connection, StreamRef stream, std::uint64_t code) {
     if (Connection* found = impl_->touch(connection)) found->reset_stream(stream, code);
 }

@@ -83,6 +83,14 @@ public:
     void consume(ConnectionRef connection, StreamRef stream, std::size_t bytes);
     base::Status send_datagram(ConnectionRef connection, base::ByteView data);
 
+    // What was written to the stream and the peer has not acknowledged, in bytes.
+    [[nodiscard]] std::size_t unacknowledged(ConnectionRef connection, StreamRef stream) const;
+
+    // With Config::awaits_proof: this incoming connection is worth its place (unproven.hpp). No effect on others.
+    void prove(ConnectionRef connection, Proof proof);
+    // The peer has abused the connection, which costs its host as much as one that never proved anything.
+    void fine(ConnectionRef connection, base::TimePoint now);
+
     // An ack-eliciting PING now: the failure detector's probe. An answer shows as last_answered().
     void ping(ConnectionRef connection);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is

@@ -125,8 +125,10 @@ void Endpoint::Impl::deliver(ConnectionRef ref, const ReceivedPacket& packet, ba
     if (connection == nullptr) return;
     const bool was_established = connection->established();
     connection->receive(packet, now);
-    if (!was_established && connection->established() && connection->origin() == Origin::incoming) --handshakes_;
+    const bool has_come = !was_established && connection->established() && connection->origin() == Origin::incoming;
+    if (has_come) on_established(*connection, now);
     settle(*connection, now);
+    if (has_come) close_unproven(now);
 }
 
 void Endpoint::Impl::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) {
@@ -142,6 +144,7 @@ void Endpoint::Impl::on_unreachable(const base::SocketAddr& remote, base::TimePo
 
 void Endpoint::Impl::on_deadline(base::TimePoint now) {
     now = clamp(now);
+    close_unproven(now);
     while (const auto ref = deadlines_.due(now)) {
         const auto late = closed_connections_.find(*ref);
         if (late != closed_connections_.end()) {
@@ -215,7 +218,7 @@ void Endpoint::Impl::retire(ConnectionRef ref, base::TimePoint now) {
     connections_.erase(it);
     deadlines_.set(ref, connection->armed, std::nullopt);
     Ending& ending = connection->ending();
-    if (connection->origin() == Origin::incoming && !connection->established()) --handshakes_;
+    unproven_.on_closed(ref);
     if (ending.silent) {
         ++shared_.counters.dropped_malformed;
         return;

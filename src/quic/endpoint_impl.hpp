@@ -13,6 +13,7 @@
 #include "quic/deadlines.hpp"
 #include "quic/endpoint.hpp"
 #include "quic/shared.hpp"
+#include "quic/unproven.hpp"
 
 namespace grapevine::quic {
 
@@ -32,10 +33,12 @@ public:
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
     void on_deadline(base::TimePoint now);
-    [[nodiscard]] Armed next_deadline() const { return deadlines_.next(); }
+    [[nodiscard]] Armed next_deadline() const { return base::earliest(deadlines_.next(), unproven_.next_deadline()); }
     void flush(base::TimePoint now, const TransmitSink& sink);
     void flush_data(base::TimePoint now, const TransmitSink& sink);
     void close(ConnectionRef ref, CloseCause cause, std::uint64_t code, std::string_view reason, base::TimePoint now);
+    void prove(ConnectionRef ref, Proof proof);
+    void fine(ConnectionRef ref, base::TimePoint now);
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
     void steer(const base::EndpointId& peer, const Steering& steering);
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
@@ -72,7 +75,10 @@ private:
     void on_stranger(const ReceivedPacket& packet, const ngtcp2_version_cid& header, base::TimePoint now);
     void on_unknown_short(const ReceivedPacket& packet, base::TimePoint now);
     void on_initial(const ReceivedPacket& packet, const ngtcp2_pkt_hd& header, base::TimePoint now);
-    [[nodiscard]] bool may_accept();
+    [[nodiscard]] bool may_accept(const base::SocketAddr& source, base::TimePoint now);
+    [[nodiscard]] bool make_room_for_handshake(const base::SocketAddr& source, base::TimePoint now);
+    void on_established(Connection& connection, base::TimePoint now);
+    void close_unproven(base::TimePoint now);
     bool check_token(const ReceivedPacket& packet, Accepting& accepting, base::TimePoint now);
     void accept(const ReceivedPacket& packet, const Accepting& accepting, base::TimePoint now);
     void answer_version(const ReceivedPacket& packet, const ngtcp2_version_cid& header, base::TimePoint now);
@@ -90,7 +96,7 @@ private:
     std::vector<ConnectionRef> dirty_;
     std::vector<Answer> answers_;
     PacketBatchBuffer batch_buffer_;
-    std::size_t handshakes_ = 0;  // Incoming and unfinished.
+    Unproven unproven_;
     base::TokenBucket resets_;
     base::TokenBucket versions_;
     base::TokenBucket retries_;

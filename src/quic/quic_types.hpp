@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -168,11 +169,17 @@ struct Closed {
 using Event = std::variant<Connected, StreamOpened, StreamData, StreamWritable, StreamReset, StreamStopped,
                            StreamClosed, StreamsAvailable, DatagramReceived, PathChanged, PeerQuiet, Closed>;
 
+// What shows that an incoming connection is worth its place.
+enum class Proof : std::uint8_t {
+    protocol,     // The peer takes part in a protocol of the node. Any stranger may be able to do that.
+    application,  // The application answers for it from now on.
+};
+
 // Every limit of the endpoint, with its default and reason.
 struct Limits {
     std::size_t connections_max = 4096;
     std::size_t connections_per_peer_max = 16;
-    std::size_t handshakes_max = 256;         // Incoming, not yet finished. Beyond it Initials are dropped and counted.
+    std::size_t handshakes_max = 256;         // Incoming, not yet finished. Beyond it one makes room (unproven.hpp).
     std::size_t retry_above_handshakes = 64;  // From here on every new Initial must first prove its address (Retry).
     std::uint64_t streams_bidi_max = 100;     // As iroh grants.
     std::uint64_t streams_uni_max = 100;
@@ -181,6 +188,13 @@ struct Limits {
     std::size_t send_buffer_bytes = 1U << 20U;  // Per stream: unacknowledged and unsent bytes that write() accepts.
     std::size_t datagram_queue_max = 64;        // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
     std::size_t events_max = 65536;             // Undelivered events; beyond it reading stops (flow control).
+};
+
+// Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
+enum class Trust : std::uint8_t {
+    given,    // The user, or it has worked before.
+    claimed,  // The peer itself, or a way of finding peers.
+    hearsay,  // Another peer.
 };
 
 struct Config {
@@ -196,6 +210,11 @@ struct Config {
     // Whether an address stands for a peer behind a relay: a connection that was dialled there looks for a direct path
     // by itself, if the peer is an iroh endpoint (traversal.hpp). Null: none does.
     bool (*is_relayed)(const base::SocketAddr& address) = nullptr;
+    // True: an incoming connection is unproven until the owner calls Endpoint::prove (unproven.hpp). False: its
+    // handshake is proof enough.
+    bool awaits_proof = false;
+    // Asked for each packet of a dial that nobody has answered. Empty: all addresses are given.
+    std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
     Limits limits;
 };
 
@@ -226,6 +245,9 @@ struct Counters {
     std::uint64_t dropped_rate_limit = 0;      // Answers (reset, version negotiation, Retry) not sent: too many.
     std::uint64_t dropped_peer_addresses = 0;  // Told by an iroh endpoint beyond the 32 that are kept of one.
     std::uint64_t dropped_shutdown = 0;        // New connections refused after shutdown().
+    std::uint64_t dropped_source_limit = 0;    // New connections of a host that has used up its budget.
+    std::uint64_t dropped_unproven = 0;        // Connections that made room, or proved nothing in time.
+    std::uint64_t dropped_amplification = 0;   // Packets not sent to an address that has not answered.
     std::uint64_t dials_retried = 0;           // Started again because a wrong candidate had answered.
     std::uint64_t tickets_received = 0;        // Session tickets kept for the next dial.
     std::uint64_t tickets_dropped = 0;         // Received or given out, and pushed out by newer ones; or too large.

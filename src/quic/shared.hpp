@@ -7,6 +7,7 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "quic/cid_table.hpp"
+#include "quic/dial_budget.hpp"
 #include "quic/event_queue.hpp"
 #include "quic/quic_types.hpp"
 #include "quic/secrets.hpp"
@@ -38,6 +39,7 @@ struct Shared {
     CidTable cids;
     EventQueue events;
     Counters counters;
+    DialBudget dial_budget;
     telemetry::Ledger& ledger;
     std::vector<base::SocketAddr> own_addresses;       // Named to iroh endpoints, for NAT traversal.
     std::optional<base::SocketAddr> observed;          // What a relay said last, until somebody takes it.

@@ -9,8 +9,9 @@
 
 namespace grapevine::stack {
 
-GossipLinks::GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates)
-    : endpoint_(endpoint), ledger_(ledger), candidates_(std::move(candidates)) {}
+GossipLinks::GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates,
+                         IsNeighbor is_neighbor)
+    : endpoint_(endpoint), ledger_(ledger), candidates_(std::move(candidates)), is_neighbor_(std::move(is_neighbor)) {}
 
 GossipLinks::Link* GossipLinks::find_link(quic::ConnectionRef connection) {
     const auto it = by_connection_.find(connection);
@@ -42,8 +43,7 @@ void GossipLinks::send(const base::EndpointId& peer, const base::TopicId& topic,
 GossipLinks::Peer* GossipLinks::find_or_dial(const base::EndpointId& id, base::TimePoint now, LinkEffects& out) {
     const auto it = peers_.find(id);
     if (it != peers_.end() && it->second.current) return &it->second;
-    if (it == peers_.end() && peers_.size() >= kGossipPeersMax) {
-        ++counters_.dropped_peer_limit;
+    if (it == peers_.end() && !make_room(now, out)) {
         out.push_back(LinkLost{id, {quic::CloseCause::unreachable, 0, "too many gossip peers"}});
         return nullptr;
     }
@@ -213,12 +213,12 @@ void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now
     if (!link.life) link.life = telemetry::Life(ledger_, telemetry::Kind::gossip_link);
     link.peer = event.peer;
     link.origin = event.origin;
+    link.source = event.remote;
     link.connected = true;
     link.made = now;
     auto it = peers_.find(event.peer);
     if (it == peers_.end()) {
-        if (peers_.size() >= kGossipPeersMax) {
-            ++counters_.dropped_peer_limit;
+        if (!make_room(now, out)) {
             erase_link(event.connection);
             endpoint_.close(event.connection, 0, "too many gossip peers", now);
             return;
@@ -232,6 +232,8 @@ void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now
     choose_current(peer, event.connection, now);
     retire_renewed(peer, now);
     drain_queue(peer, now);
+    prove_by_.insert_or_assign(event.peer, now + base::strangers::kProofWithin);
+    review(event.peer);
     out.push_back(LinkUp{event.peer});
 }
 
@@ -251,6 +253,11 @@ void GossipLinks::on_stream_opened(const quic::StreamOpened& event, base::TimePo
 void GossipLinks::on_stream_data(const quic::StreamData& event, base::TimePoint now, LinkEffects& out) {
     Link* link = find_link(event.connection);
     if (link == nullptr) return endpoint_.consume(event.connection, event.stream, event.data.size());
+    if (prove_by_.contains(link->peer)) {
+        if (link->unproven_bytes > base::strangers::kWindowBytes)
+            return endpoint_.close(event.connection, kCloseViolation, "too much from a peer that is no neighbour", now);
+        link->unproven_bytes += event.data.size();
+    }
     const auto it = link->incoming.find(event.stream);
     credit(event, link->peer, it == link->incoming.end() ? nullptr : &it->second);
     if (it == link->incoming.end()) return;
@@ -360,11 +367,13 @@ void GossipLinks::on_closed(const quic::Closed& event, base::TimePoint now, Link
 }
 
 void GossipLinks::forget(const base::EndpointId& peer) {
+    prove_by_.erase(peer);
     peers_.erase(peer);
 }
 
 void GossipLinks::on_deadline(base::TimePoint now) {
     pacing_.on_deadline(now);
+    drop_unproven(now);
     std::vector<quic::ConnectionRef> due;
     for (const auto& [connection, close_by] : close_by_)
         if (close_by <= now) due.push_back(connection);
@@ -376,6 +385,8 @@ std::optional<base::TimePoint> GossipLinks::next_deadline() const {
     std::optional<base::TimePoint> deadline = pacing_.next_deadline();
     for (const auto& [connection, close_by] : close_by_)
         deadline = base::earliest(deadline, std::optional(close_by));
+    for (const auto& [peer, prove_by] : prove_by_)
+        deadline = base::earliest(deadline, std::optional(prove_by));
     if (refused_.empty() || is_crowded()) return deadline;  // A connection that is made, or fails, tells.
     for (const base::TopicId& topic : refused_)
         if (pacing_.has_room(topic)) deadline = base::earliest(deadline, pacing_.burst_end(topic));
@@ -389,6 +400,14 @@ bool GossipLinks::is_linked(const base::EndpointId& peer) const {
 std::optional<quic::ConnectionRef> GossipLinks::current(const base::EndpointId& peer) const {
     const auto it = peers_.find(peer);
     return it == peers_.end() ? std::nullopt : it->second.current;
+}
+
+std::optional<base::SocketAddr> GossipLinks::source_of(const base::EndpointId& peer) const {
+    std::optional<base::SocketAddr> source;
+    if (const auto it = peers_.find(peer); it != peers_.end())
+        for (const auto connection : it->second.connections)
+            if (const Link& link = by_connection_.at(connection); link.connected) source = link.source;
+    return source;
 }
 
 std::optional<base::TimePoint> GossipLinks::last_heard(const base::EndpointId& peer) const {

@@ -16,6 +16,9 @@
 //  4. Slow peers: what QUIC does not take waits in a queue of kPendingBytesMax a stream; beyond it whole messages are
 //     dropped and counted. Before that happens whoever fills the topic is held back, for a while (topic_pacing.hpp).
 //  5. A bad frame ends its stream (STOP_SENDING), a bad header ends the connection; both are counted.
+//  6. A link is proven when its peer is a neighbour in some topic. One that is not within kProofWithin is dropped; QUIC
+//     sees to incoming ones (quic/unproven.hpp). Until then, it is closed if it brings more than kWindowBytes.
+//     If the table is full, the oldest peer that is no neighbour makes room.
 //
 // Source: iroh-gossip 0.101 src/net.rs and src/net/util.rs, as described in docs/design/0001-contracts.md.
 
@@ -30,6 +33,7 @@
 
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
+#include "base/strangers.hpp"
 #include "base/time.hpp"
 #include "node/node_types.hpp"
 #include "quic/endpoint.hpp"
@@ -39,7 +43,7 @@
 
 namespace grapevine::stack {
 
-inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial; more are refused and counted.
+inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial (rule 6).
 inline constexpr std::size_t kQueueWhileDialingMax = 256;  // Messages that wait for a connection.
 // Bytes that wait for QUIC, per stream: what four other neighbours (of an active view of five) may still send after
 // they were held back, 1.25 MB each, a burst of our own, and more.
@@ -85,8 +89,9 @@ struct LinkCounters {
 class GossipLinks {
 public:
     using Candidates = std::function<std::vector<base::SocketAddr>(const base::EndpointId&)>;
+    using IsNeighbor = std::function<bool(const base::EndpointId&)>;
 
-    GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates);
+    GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates, IsNeighbor is_neighbor);
 
     // As send() takes it. Absent: no peer would take so large a message, which is counted.
     std::optional<base::Bytes> frame_of(const wire::TopicMessage& message);
@@ -104,6 +109,9 @@ public:
     void follow(const base::EndpointId& peer, base::TimePoint now);
     // The peer is dead, or has no place here: close at once.
     void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
+
+    // Rule 6: to be called when the peer may have become a neighbour.
+    void review(const base::EndpointId& peer);
 
     // Sends a packet that the peer must acknowledge.
     void probe(const base::EndpointId& peer);
@@ -128,6 +136,8 @@ public:
     [[nodiscard]] bool is_linked(const base::EndpointId& peer) const;
     // The connection that we send on.
     [[nodiscard]] std::optional<quic::ConnectionRef> current(const base::EndpointId& peer) const;
+    // Where the newest connection with the peer began. Absent: there is none.
+    [[nodiscard]] std::optional<base::SocketAddr> source_of(const base::EndpointId& peer) const;
     // When anything that authenticated last came from the peer.
     [[nodiscard]] std::optional<base::TimePoint> last_heard(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<base::EndpointId> peers_at(const base::SocketAddr& remote) const;
@@ -163,6 +173,8 @@ private:
         base::EndpointId peer;
         quic::Origin origin = quic::Origin::outgoing;
         base::TimePoint made;
+        base::SocketAddr source;
+        std::size_t unproven_bytes = 0;  // Received while the peer was no neighbour yet.
         bool connected = false;
         Retirement retirement = Retirement::none;
         std::map<base::TopicId, Outgoing> outgoing;
@@ -182,6 +194,8 @@ private:
     };
 
     Peer* find_or_dial(const base::EndpointId& id, base::TimePoint now, LinkEffects& out);
+    void drop_unproven(base::TimePoint now);
+    bool make_room(base::TimePoint now, LinkEffects& out);
     bool dial(const base::EndpointId& id, Peer& peer, base::TimePoint now, LinkEffects& out);
     bool try_send(Peer& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now);
     Outgoing* outgoing_for(Peer& peer, const base::TopicId& topic);
@@ -211,6 +225,8 @@ private:
     quic::Endpoint& endpoint_;
     telemetry::Ledger& ledger_;
     Candidates candidates_;
+    IsNeighbor is_neighbor_;
+    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Rule 6; as a rule none.
     std::map<quic::ConnectionRef, Link> by_connection_;
     std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Of those that retire; as a rule none.
     std::map<base::EndpointId, Peer> peers_;

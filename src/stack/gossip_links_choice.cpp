@@ -1,4 +1,4 @@
-// Rules 2 and 3: which of several connections with a peer we send on, and what becomes of the others.
+// Rules 2, 3 and 6: which of several connections with a peer we send on, and which connections are closed.
 
 #include <algorithm>
 #include <vector>
@@ -96,6 +96,40 @@ bool GossipLinks::go_back_to(quic::ConnectionRef connection, Link& link, base::T
     link.retirement = Retirement::none;
     peer->second.current = connection;
     retire(kept, Retirement::superseded, now);
+    return true;
+}
+
+// Rule 6.
+void GossipLinks::review(const base::EndpointId& peer) {
+    if (!prove_by_.contains(peer) || !is_neighbor_(peer)) return;
+    prove_by_.erase(peer);
+    for (const auto connection : peers_.at(peer).connections)
+        endpoint_.prove(connection, quic::Proof::protocol);
+}
+
+void GossipLinks::drop_unproven(base::TimePoint now) {
+    std::vector<base::EndpointId> late;
+    for (const auto& [peer, prove_by] : prove_by_)
+        if (prove_by <= now) late.push_back(peer);
+    for (const auto& peer : late) {
+        review(peer);
+        if (prove_by_.erase(peer) == 0) continue;
+        // A dial under way is a new attempt, and will have its own time.
+        const auto connection = current(peer);
+        if (connection && find_link(*connection)->connected) drop(peer, now);
+    }
+}
+
+bool GossipLinks::make_room(base::TimePoint now, LinkEffects& out) {
+    if (peers_.size() < kGossipPeersMax) return true;
+    ++counters_.dropped_peer_limit;
+    const auto oldest = std::ranges::find_if(by_connection_, [this](const auto& entry) {
+        return peers_.contains(entry.second.peer) && !is_neighbor_(entry.second.peer);
+    });
+    if (oldest == by_connection_.end()) return false;
+    const base::EndpointId peer = oldest->second.peer;
+    abandon(peer, node::Abandonment::gone, now);
+    out.push_back(LinkLost{peer, {quic::CloseCause::application_local, 0, "too many gossip peers"}});
     return true;
 }
 

@@ -15,8 +15,9 @@ TEST(GossipLinks, ADialThatNobodyNeedsAnyMoreEndsAtOnce) {
     quic::Config config;
     config.alpns = {std::string(wire::kGossipAlpn)};
     quic::Endpoint endpoint(config, key, rng, ledger);
-    GossipLinks links(endpoint, ledger,
-                      [](const auto&) { return std::vector{base::SocketAddr::v4(127, 0, 0, 1, 4433)}; });
+    GossipLinks links(
+        endpoint, ledger, [](const auto&) { return std::vector{base::SocketAddr::v4(127, 0, 0, 1, 4433)}; },
+        [](const auto&) { return false; });
     base::TimePoint now = base::TimePoint{} + 1s;
     LinkEffects out;
     std::size_t sent = 0;

@@ -19,11 +19,50 @@ void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef str
     end_session(connection, "the peer is not admitted to this mesh", now, out);
 }
 
-// Rule 9.
-std::size_t MeshSessions::ungreeted() const {
-    return static_cast<std::size_t>(std::count_if(sessions_.begin(), sessions_.end(), [](const auto& item) {
-        return item.second.origin == quic::Origin::incoming && !item.second.greeted;
-    }));
+std::optional<quic::ConnectionRef> MeshSessions::guest_to_go(const base::SocketAddr& newcomer) const {
+    if (const auto next = guests_.next_to_go(); guests_.owes_room(next.source, newcomer)) return next.key;
+    // In a source that holds fewer than the newcomer's, an idle session is about to be used, or will end soon.
+    for (const auto& guest : guests_.places())
+        if (sessions_.at(guest.key).is_idle() && !guests_.owes_room(newcomer, guest.source)) return guest.key;
+    return std::nullopt;
+}
+
+void MeshSessions::note_written(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes) {
+    bytes_held_max_ += bytes;
+    Session& session = sessions_.at(connection);
+    if (session.written.contains(stream)) return;
+    std::erase_if(session.written, [&](quic::StreamRef other) {
+        return !session.exchanges.contains(other) && endpoint_.unacknowledged(connection, other) == 0;
+    });
+    session.written.insert(stream);
+}
+
+std::size_t MeshSessions::bytes_held(quic::ConnectionRef connection, const Session& session) const {
+    std::size_t bytes = 0;
+    for (const auto& [stream, exchange] : session.exchanges)
+        bytes += exchange.reader.allocated_bytes() + exchange.pending.capacity();
+    for (const quic::StreamRef stream : session.written)
+        bytes += endpoint_.unacknowledged(connection, stream);
+    return bytes;
+}
+
+// Counting takes a look at every exchange, so it makes room for a quarter of the limit.
+void MeshSessions::keep_bytes_within_limit(base::TimePoint now, SessionEffects& out) {
+    constexpr std::size_t kLimit = base::strangers::kExchangeBytesMax;
+    if (bytes_held_max_ <= kLimit) return;
+    std::vector<std::pair<std::size_t, quic::ConnectionRef>> holders;
+    bytes_held_max_ = 0;
+    for (const auto& [connection, session] : sessions_)
+        bytes_held_max_ += holders.emplace_back(bytes_held(connection, session), connection).first;
+    std::ranges::sort(holders);
+    for (; bytes_held_max_ > kLimit - kLimit / 4; holders.pop_back()) {
+        const auto [bytes, connection] = holders.back();
+        bytes_held_max_ -= bytes;
+        ++counters_.dropped_unread;
+        endpoint_.fine(connection, now);
+        endpoint_.close(connection, kCloseViolation, "too much is unread", now);
+        end_session(connection, "too much is unread", now, out);
+    }
 }
 
 void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, base::TimePoint now,

@@ -28,7 +28,7 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
     const auto it = by_peer_.find(peer);
     if (it != by_peer_.end()) return &sessions_.at(it->second);
     const auto candidates = candidates_(peer);
-    if (candidates.empty() || sessions_.size() >= kMeshConnectionsMax) {
+    if (candidates.empty() || by_peer_.size() >= kMeshConnectionsMax) {
         error = candidates.empty() ? "unreachable: no address is known" : "busy: too many mesh connections";
         return nullptr;
     }
@@ -99,11 +99,6 @@ void MeshSessions::release(quic::ConnectionRef connection, base::TimePoint now) 
 }
 
 void MeshSessions::on_connected(const quic::Connected& event, base::TimePoint now, SessionEffects& out) {
-    const bool incoming = event.origin == quic::Origin::incoming;
-    if (incoming && (sessions_.size() >= kMeshConnectionsMax || ungreeted() >= kUngreetedMax)) {
-        ++counters_.connections_refused;
-        return endpoint_.close(event.connection, kCloseRefused, "busy", now);
-    }
     Session& session = add_session(event.connection);
     session.peer = event.peer;
     session.origin = event.origin;
@@ -128,6 +123,13 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
     const Session& session = sessions_.at(connection);
     if (session.greeted || session.turned_away) return violate(connection, "a second hello", now, out);
     const auto caller = session.origin == quic::Origin::outgoing ? node::Caller::us : node::Caller::them;
+    const bool is_full = caller == node::Caller::them && guests_.size() >= kMeshConnectionsMax;
+    const auto to_go = is_full ? guest_to_go(peer_of(connection, session).remote) : std::nullopt;
+    if (is_full && !to_go) {
+        ++counters_.connections_refused;
+        span.fail("busy");
+        return turn_away(connection, stream, wire::RefusalCode::busy, "too many sessions", now, out);
+    }
     auto judgement = policy_.judge(session.peer, hello, caller, now);
     if (judgement.is_busy) {
         span.fail("busy");
@@ -146,6 +148,11 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
         return refuse(connection, stream, wire::RefusalCode::bad_version,
                       "version " + std::to_string(own_.version) + " is spoken here");
     }
+    if (to_go) {
+        ++counters_.dropped_for_room;
+        endpoint_.close(*to_go, kCloseIdle, "too many sessions", now);
+        end_session(*to_go, "too many sessions", now, out);
+    }
     welcome(connection, stream, hello, judgement.standing, span, now, out);
 }
 
@@ -158,6 +165,8 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     session.release = hello.release;
     session.greeted = true;
     if (session.origin == quic::Origin::incoming) {
+        endpoint_.prove(connection, quic::Proof::protocol);
+        guests_.add(connection, peer_of(connection, session).remote, now);
         Exchange& exchange = session.exchanges.at(stream);
         exchange.is_greeting = true;
         wire::Hello own = own_;
@@ -191,6 +200,7 @@ void MeshSessions::end_session(quic::ConnectionRef connection, const std::string
     if (it == sessions_.end()) return;
     Session session = std::move(it->second);
     sessions_.erase(it);
+    guests_.erase(connection);
     const auto peer = by_peer_.find(session.peer);
     if (peer != by_peer_.end() && peer->second == connection) by_peer_.erase(peer);
     for (const auto& request : session.waiting)

@@ -20,21 +20,25 @@
 //     notices a peer that has started again at another address. Nor is any session kept with a peer that
 //     greets as another life.
 //  8. Over its limit of hellos a peer is refused as busy.
-//  9. At most kUngreetedMax connections of peers that said no hello yet are kept: whoever only connects does not take
-//     the places of those that are known.
+//  9. An incoming connection is unproven until its hello is accepted (quic/unproven.hpp). If all places for greeted
+//     ones are taken, a source that holds more than its share makes room, else an idle session, else nobody.
 // 10. A stream that begins with a frame of a later release is reset, so that its sender knows, and the session goes on.
 //     On a stream that has begun otherwise, such a frame is passed over. Both are counted.
+// 11. Half frames and unread answers of all exchanges have one limit (base/strangers.hpp). Beyond it, the sessions that
+//     hold the most are closed.
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/strangers.hpp"
 #include "base/time.hpp"
 #include "quic/endpoint.hpp"
 #include "stack/mesh_spans.hpp"
@@ -133,6 +137,7 @@ private:
         std::optional<base::TimePoint> probed_at;
         std::uint64_t hello_sent_unix_ns = 0;  // Ours, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
+        std::set<quic::StreamRef> written;  // Of exchanges, also ended ones: QUIC may still hold their bytes.
         std::vector<Request> waiting;
         telemetry::Life life;
         [[nodiscard]] bool is_idle() const { return connected && exchanges.empty() && !wanted && users == 0; }
@@ -167,7 +172,12 @@ private:
                    base::TimePoint now, SessionEffects& out);
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, Standing standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
-    [[nodiscard]] std::size_t ungreeted() const;
+    // Rule 9. The table is full. Absent: nobody makes room.
+    [[nodiscard]] std::optional<quic::ConnectionRef> guest_to_go(const base::SocketAddr& newcomer) const;
+    // Rule 11.
+    void note_written(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes);
+    [[nodiscard]] std::size_t bytes_held(quic::ConnectionRef connection, const Session& session) const;
+    void keep_bytes_within_limit(base::TimePoint now, SessionEffects& out);
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                      SessionEffects& out);
@@ -196,6 +206,8 @@ private:
     std::map<quic::ConnectionRef, Session> sessions_;
     std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The one that we dialled.
     std::map<ExchangeId, Place> exchanges_;
+    base::FairShare<quic::ConnectionRef> guests_;  // Incoming and greeted.
+    std::size_t bytes_held_max_ = 0;  // Rule 11: what was counted last, and all that was read or written since.
     std::uint64_t next_theirs_ = 1;
     SessionCounters counters_;
 };

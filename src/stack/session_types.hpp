@@ -26,8 +26,7 @@ inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Twice that is a link's detection.
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;
-inline constexpr std::size_t kMeshConnectionsMax = 256;
-inline constexpr std::size_t kUngreetedMax = 128;
+inline constexpr std::size_t kMeshConnectionsMax = 256;  // That this node dialled, and as many of peers that greeted.
 inline constexpr std::string_view kDeadlinePassed = "deadline passed";  // The error of a request without an answer.
 
 // Codes with which sessions and their streams are closed.
@@ -99,6 +98,7 @@ struct SessionCounters {
     std::uint64_t refused_version = 0, refused_by_peer = 0, refused_outsider = 0;
     std::uint64_t closed_by_admission = 0, bad_frames = 0, unknown_frames = 0, stream_timeouts = 0;
     std::uint64_t requests_dropped = 0, connections_refused = 0, silent = 0;
+    std::uint64_t dropped_for_room = 0, dropped_unread = 0;  // Sessions: rules 9 and 11.
     std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
 };
 

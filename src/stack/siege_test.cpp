@@ -227,15 +227,16 @@ TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
 TEST_F(Outsider, WhoOnlyConnectsDoesNotTakeTheMembersPlaces) {
     for (std::uint8_t number = 10; number < 10 + 20; ++number) {
         RawPeer& stranger = add_peer(number);
-        for (int i = 0; i < 10; ++i)
-            connect(stranger, wire::kMeshAlpn);
+        for (int i = 0; i < 15; ++i)
+            connect(stranger, i % 2 == 0 ? wire::kMeshAlpn : wire::kGossipAlpn);
     }
-    EXPECT_GT(figure("mesh.connections_refused"), 0U);
-    EXPECT_LE(ledger_[telemetry::Kind::mesh_session].alive(), kUngreetedMax + 1);
-    run_for(kMeshIdle + 1s);
+    EXPECT_EQ(figure("quic.dropped_unproven"), 20 * 15 - base::strangers::kConnectionsMax);
     const auto session = greet(insider_, insider_ticket_);
     send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
     EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    run_for(base::strangers::kProofWithin + 1s);
+    EXPECT_EQ(ledger_[telemetry::Kind::gossip_link].alive(), 0U);
+    EXPECT_LE(ledger_[telemetry::Kind::connection].alive(), 1U);
 }
 
 TEST_F(Outsider, AMemberThatLiesAboutOthersIsRefusedAndCounted) {

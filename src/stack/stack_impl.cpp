@@ -12,8 +12,10 @@ namespace {
 
 using base::Overloaded;
 
-quic::Config with_own_alpns(const Config& config) {
+quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in) {
     quic::Config quic = config.quic;
+    quic.awaits_proof = true;
+    quic.trust_in = std::move(trust_in);
     quic.is_relayed = paths::is_relayed;
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
@@ -64,16 +66,20 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
       ledger_(ledger),
       rng_(rng),
       incarnation_{rng.next()},
-      endpoint_(with_own_alpns(config), key, rng, ledger),
+      endpoint_(quic_config(config, [this](const auto& peer, const auto& addr) { return trust_in(peer, addr); }), key,
+                rng, ledger),
       node_(node::Config{config.mesh, incarnation_, config.recorder, [this](const auto& peer) { return rtt_of(peer); },
                          [this](const auto& peer) { return delivers_to(peer); },
+                         [this](const auto& peer) { return links_.source_of(peer); },
                          [this](const auto& peer) { return guessing_.offer(peer, node_.observed().mapping(), now_); }},
             key, rng, ledger),
       connection_spans_(config.recorder, node_, endpoint_),
       mesh_spans_(config.recorder, node_, endpoint_, connection_spans_),
       peer_paths_(paths::PeerPathsConfig{}, rng),
       guessing_(paths::PortGuessingConfig{}, rng),
-      links_(endpoint_, ledger, [this](const base::EndpointId& peer) { return ways_to(peer); }),
+      links_(
+          endpoint_, ledger, [this](const base::EndpointId& peer) { return ways_to(peer); },
+          [this](const base::EndpointId& peer) { return node_.is_neighbor(peer); }),
       deliveries_(endpoint_),
       byte_streams_(endpoint_, ledger),
       local_streams_(ledger),
@@ -172,6 +178,7 @@ void Stack::Impl::carry_out(LinkEffects& effects) {
                        [&](GossipReceived& e) {
                            within(frame_received(config_.recorder, e.from, e.message),
                                   [&] { node_.on_gossip(e.from, e.topic, std::move(e.message), now_, out); });
+                           links_.review(e.from);
                        },
                        [&](LinkDialled& e) { note_dial(e.connection, e.peer, wire::kGossipAlpn, now_); },
                        [&](LinkUp& e) {
@@ -344,6 +351,7 @@ void Stack::Impl::on_connected(const quic::Connected& event) {
         }
         app_.try_emplace(event.connection, ledger_, telemetry::Kind::app_connection);
     }
+    endpoint_.prove(event.connection, quic::Proof::application);
     events_.push_back(AppEvent{event});
 }
 

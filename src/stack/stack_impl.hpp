@@ -68,7 +68,7 @@ public:
     void pump(base::TimePoint now);  // QUIC's events, until there are none.
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // A dial is on its way: who wants to know.
+    // Tells spans, history and hole punching that a dial has begun.
     void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                    base::TimePoint now);
     // stack_leaving.cpp
@@ -216,6 +216,7 @@ private:
     [[nodiscard]] const telemetry::OpenSpan* cause_of(std::string_view alpn, const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::Duration> rtt_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::SocketAddr> delivers_to(const base::EndpointId& peer) const;
+    [[nodiscard]] quic::Trust trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const;
     void on_event(quic::Event& event);
     void on_connected(const quic::Connected& event);
     void on_closed(const quic::Closed& event);

@@ -1,4 +1,4 @@
-// What the ledger's laws allow to live in a stack: the owners' numbers, counted anew at each check.
+// How many objects may live in a stack: the owners' numbers, counted anew at each check.
 
 #include "broadcast/message_store.hpp"
 #include "directory/directory_types.hpp"
@@ -14,8 +14,7 @@ namespace {
 
 using telemetry::Kind;
 
-// Connections that peers made and no topic wants. Nobody closes them while the peer keeps them alive, so that a few are
-// no fault of ours; many are worth an alarm, whoever made them.
+// Connections that peers made and nobody here wants. A few are usual; many are worth an alarm, whoever made them.
 constexpr std::uint64_t kUninvitedMax = 16;
 constexpr std::uint64_t kStreamsEnding = 2;  // A connection: finished here, not yet acknowledged or consumed.
 constexpr base::Duration kLate = std::chrono::seconds(5);  // Deadlines fall on wake-ups.

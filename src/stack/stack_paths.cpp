@@ -231,6 +231,16 @@ std::vector<base::SocketAddr> Stack::Impl::ways_to(const base::EndpointId& peer)
     return all;
 }
 
+// What goes through a relay reaches nobody but the peer.
+quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const {
+    using enum paths::AddressSource;
+    const auto by = [&](paths::AddressSource source) {
+        return node_.address_book().vouches(source, peer, address, now_);
+    };
+    if (paths::is_relayed(address) || by(observed) || by(ticket) || by(remembered)) return quic::Trust::given;
+    return by(peer_data) && !by(directory) && !by(found) ? quic::Trust::hearsay : quic::Trust::claimed;
+}
+
 void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
     const paths::PortUse use = guessing_.use_of(from.local.port);
     const auto peer = peer_paths_.on_datagram(from, probe, now_, wants_.paths, use);

@@ -47,6 +47,7 @@ public:
     void feed(base::ByteView data);
     // True when the stream may end here: no half frame is held.
     [[nodiscard]] bool at_boundary() const { return !dead_ && buffer_.empty(); }
+    [[nodiscard]] std::size_t allocated_bytes() const { return buffer_.allocated_bytes(); }
     // How many frames were passed over since this was last asked.
     std::size_t take_unknown() { return std::exchange(unknown_, 0); }
     // What follows the frames that were taken, where a stream goes on with raw bytes; the splitter is empty then.

@@ -1,0 +1,41 @@
+#pragma once
+
+// How much a dial may send to addresses that have not answered. The first packet of a dial has 1,200 bytes and is
+// repeated, so a peer that can make this node dial could otherwise flood a third party with little effort. The numbers
+// are in base/strangers.hpp.
+//
+// Rules
+//  1. An address that the user gave, or that has worked before, has no limit.
+//  2. Of addresses that are hearsay, one in each network gets a packet, and after it one more.
+//  3. A host with which this endpoint has never completed a handshake has one budget for all dials, whoever named it.
+//     For any other host, this budget pays for the packets beyond rule 2.
+
+#include <set>
+#include <span>
+#include <vector>
+
+#include "base/strangers.hpp"
+#include "quic/quic_types.hpp"
+
+namespace grapevine::quic {
+
+class DialBudget {
+public:
+    struct Target {
+        base::SocketAddr address;
+        Trust trust = Trust::given;
+    };
+
+    // Which of the targets get the next packet of a dial. `hearsay_sent` is the dial's own record: one entry for each
+    // packet to hearsay, with the network that it went to.
+    std::vector<base::SocketAddr> choose(std::span<const Target> targets, std::vector<base::SocketAddr>& hearsay_sent,
+                                         base::TimePoint now);
+    // A handshake with a peer that receives at this address is complete.
+    void on_answered(const base::SocketAddr& address);
+
+private:
+    base::SourceBudget packets_{base::strangers::kDialPackets};
+    std::set<base::SocketAddr> answered_;  // Hosts. Beyond kSourcesMax all are forgotten.
+};
+
+}  // namespace grapevine::quic
