@@ -3,7 +3,7 @@
 # All start in the root of the sources and find the programs in $GRAPEVINE_BIN_DIR.
 grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
 # Programs that tests start: tests_NAME. Scripts that measure use them, too.
-set(nodes stream_node)
+set(nodes attacker stream_node)
 set(only_on_demand EXCLUDE_FROM_ALL)
 if(GRAPEVINE_TESTS)
     set(only_on_demand "")
