@@ -90,8 +90,9 @@ class Show:
         pairs = [(one.nodes[0], other.nodes[0]) for one, other in itertools.combinations(self.places, 2)]
         pairs += [tuple(place.nodes) for place in self.places]
         since = time.monotonic()
-        pings = [one.ask("ping", other.name, "--timeout", f"{PING_SECONDS}s") for one, other in pairs]
-        answers = [answer_of(ping) for ping in pings]
+        for _ in range(2):  # The time of the first ping includes a handshake.
+            pings = [one.ask("ping", other.name, "--timeout", f"{PING_SECONDS}s") for one, other in pairs]
+            answers = [answer_of(ping) for ping in pings]
         return [{"from": one.host.name, "to": other.host.name,
                  "path": path_between(self.lab, one.host, other.host, since, answer is not None),
                  "rtt_ms": answer and round(answer["rtt_us"] / 1000, 1)}
@@ -161,7 +162,9 @@ def run(options):
         show = Show(lab, options)
         link = show.start_console()
         show.start()
-        say(options, f"console  {link or 'none: it does not start'}", "", nodes_text(show))
+        say(options, f"console  {link or 'none: it does not start'}", "", nodes_text(show), "",
+            "To ask these nodes, as root in another terminal:", f"  export XDG_RUNTIME_DIR={show.runtime}",
+            f"  grapevine why {show.homes[0].nodes[0].name} {show.homes[-1].nodes[1].name}")
         state = follow(show, options)
         if options.json:
             output(json.dumps({"console": link, **state}))
