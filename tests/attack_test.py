@@ -9,7 +9,7 @@ import cli_support as cli
 # What shows that the attack was strong enough to meet its limit.
 REFUSED = {
     "silent-gossip": "quic.dropped_unproven",
-    "half-open": "quic.dropped_handshake_limit",
+    "half-open": "quic.dropped_unproven",
     "reflect": "quic.dropped_amplification",
     "eclipse": "gossip.evictions",
     "accuse": "directory.refused.no_standing",

@@ -138,7 +138,8 @@ def no_third_node_carries_the_payload(meshes):
         return
     ports = {int(addr.rpartition(":")[2]): name for name, addrs in
              ((s["name"], s["addrs"]) for s in before.values()) for addr in addrs}
-    large = {(ports.get(a), ports.get(b)) for (a, b), size in flows.items() if size > PAYLOAD // 4}
+    flows = {(a, b): size for (a, b), size in flows.items() if a in ports and b in ports}  # Other tests run, too.
+    large = {(ports[a], ports[b]) for (a, b), size in flows.items() if size > PAYLOAD // 4}
     assert large == {(source["name"], target["name"]), (target["name"], source["name"])}, (large, flows)
 
 
