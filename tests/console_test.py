@@ -3,6 +3,7 @@
 whoever is not its user gets nothing."""
 
 import contextlib
+import ctypes
 import json
 import os
 import re
@@ -272,6 +273,30 @@ def its_death_touches_nothing(home):
         assert up.end() == 0
 
 
+@contextlib.contextmanager
+def main_thread_stopped(pid):
+    """As if it waited for a disk. The other threads go on."""
+    seize, interrupt, detach = 0x4206, 0x4207, 17
+    ptrace = ctypes.CDLL(None, use_errno=True).ptrace
+    ptrace.argtypes = [ctypes.c_long] * 4
+    assert ptrace(seize, pid, 0, 0) == 0 and ptrace(interrupt, pid, 0, 0) == 0, os.strerror(ctypes.get_errno())
+    os.waitpid(pid, 0)
+    try:
+        yield
+    finally:
+        ptrace(detach, pid, 0, 0)
+
+
+def its_node_does_not_wait_for_the_store(home):
+    with cli.Program(home, *SMALL) as up:
+        _, console = converged(up)
+        cli.wait_until(lambda: (console.own() or {}).get("state") == "member", 15, "its own node")
+        data_dir = next(home.rglob("collector/node"))
+        with main_thread_stopped(ask_node(data_dir, {"op": "status"})["pid"]):
+            assert ask_node(data_dir, {"op": "status"})["type"] == "console"
+        assert up.end() == 0
+
+
 def source_named(console, name):
     return next(source for source in console.get("/api/world")["sources"] if source["name"] == name)
 
@@ -469,6 +494,7 @@ if __name__ == "__main__":
                        rows_stay_fresh_while_nothing_happens,
                        what_is_asked_is_done_and_seen, all_say_the_same, refuses_whoever_is_not_its_user,
                        bounds_what_comes,
-                       changes_come_as_they_happen, its_death_touches_nothing, alone_with_pages_and_a_node_of_its_own,
+                       changes_come_as_they_happen, its_death_touches_nothing, its_node_does_not_wait_for_the_store,
+                       alone_with_pages_and_a_node_of_its_own,
                        what_is_down_is_unknown, other_meshes_are_watched_through_a_gateway_each,
                        closed_meshes_are_entered_and_visited_by_tickets, a_closed_run_admits_its_console]))

@@ -1,6 +1,9 @@
 #include "apps/grapevine/console/console_node.hpp"
 
 #include <algorithm>
+#include <csignal>
+#include <future>
+#include <thread>
 #include <utility>
 
 #include "apps/grapevine/shared/node_view.hpp"
@@ -31,7 +34,7 @@ std::vector<std::string> seeds_here(const std::string& mesh, const std::filesyst
     return seeds;
 }
 
-base::Status failed(const Error& error) {
+tl::unexpected<base::Error> failed(const Error& error) {
     return base::fail(base::ErrorCode::failed, error.message);
 }
 
@@ -81,44 +84,87 @@ console::DirectoryRow to_row(const DirectoryEntry& entry, const base::EndpointId
 
 }  // namespace
 
-// What the console's own node watches of other meshes, as the console wants it (console/world/mesh_watcher.hpp).
+// The node on its thread, and what it watches of other meshes as the console wants it (console/world/mesh_watcher.hpp).
 class ConsoleNode::Watcher final : public console::MeshWatcher {
 public:
-    // The node outlives it, and has no other listener of what it watches.
-    explicit Watcher(Node& node);
+    explicit Watcher(Loop& console) : console_(console) {}
     ~Watcher() override;
     Watcher(const Watcher&) = delete;
     Watcher& operator=(const Watcher&) = delete;
 
-    void listen(Listener listener) override { listener_ = std::move(listener); }
-    [[nodiscard]] std::vector<std::string> meshes() const override { return node_.meshes(); }
+    // Once, before all else. Returns who the node is.
+    base::Result<base::EndpointId> start(const NodeOptions& options);
+    // `done` runs on the console's loop.
+    void leave(std::function<void()> done);
+
+    void listen(Listener listener) override { *listener_ = std::move(listener); }
+    [[nodiscard]] std::vector<std::string> meshes() const override {
+        return ask([](Node& node) { return node.meshes(); });
+    }
     base::Status watch(const std::string& mesh) override;
-    void unwatch(const std::string& mesh) override { node_.unwatch_mesh(mesh); }
+    void unwatch(const std::string& mesh) override {
+        ask([&](Node& node) { node.unwatch_mesh(mesh); });
+    }
     [[nodiscard]] std::optional<Source> source(const std::string& mesh) const override;
     [[nodiscard]] std::vector<console::DirectoryRow> rows(const std::string& mesh, base::TimePoint now) const override;
 
 private:
-    void on_event(const WatchEvent& event);
+    // Runs `question` on the node's thread, and waits for it.
+    template <typename Question>
+    std::invoke_result_t<Question, Node&> ask(Question question) const {
+        // Owned by both threads: either may be the last to touch it.
+        const auto task = std::make_shared<std::packaged_task<std::invoke_result_t<Question, Node&>(Node&)>>(question);
+        auto answer = task->get_future();
+        loop_.post([this, task] { (*task)(*node_); });
+        return answer.get();
+    }
 
-    Node& node_;
-    Listener listener_;
+    static void tell(const Listener& to, const WatchEvent& event);
+
+    Loop& console_;
+    // Owned by this, and by an event while it is told. Those that are on their way when this ends find nobody.
+    std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
+    mutable Loop loop_;
+    std::unique_ptr<Node> node_;
+    std::thread thread_;
 };
 
-ConsoleNode::Watcher::Watcher(Node& node) : node_(node) {
-    node_.on_watch([this](const WatchEvent& event) { on_event(event); });
+ConsoleNode::Watcher::~Watcher() {
+    loop_.stop();
+    if (thread_.joinable()) thread_.join();
 }
 
-ConsoleNode::Watcher::~Watcher() {
-    node_.on_watch({});
+base::Result<base::EndpointId> ConsoleNode::Watcher::start(const NodeOptions& options) {
+    auto started = Node::start(loop_, options);
+    if (!started) return failed(started.error());
+    node_ = std::move(*started);
+    node_->on_watch([this, weak = std::weak_ptr(listener_)](const WatchEvent& event) {
+        console_.post([weak, event] {
+            if (const auto listener = weak.lock()) tell(*listener, event);
+        });
+    });
+    if (const auto watching = node_->watch_meshes(); !watching) return failed(watching.error());
+    auto self = base::EndpointId::parse(node_->id());
+    thread_ = std::thread([this] {
+        sigset_t all;  // Signals are the console's.
+        ::sigfillset(&all);
+        ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
+        loop_.run();
+    });
+    return self;
+}
+
+void ConsoleNode::Watcher::leave(std::function<void()> done) {
+    ask([&](Node& node) { node.shutdown([this, done] { console_.post(done); }); });
 }
 
 base::Status ConsoleNode::Watcher::watch(const std::string& mesh) {
-    const auto status = node_.watch_mesh(mesh);
+    const auto status = ask([&](Node& node) { return node.watch_mesh(mesh); });
     return status ? base::Status{} : base::fail(base::ErrorCode::failed, status.error().message);
 }
 
 std::optional<console::MeshWatcher::Source> ConsoleNode::Watcher::source(const std::string& mesh) const {
-    for (const MeshSource& known : node_.mesh_sources()) {
+    for (const MeshSource& known : ask([](Node& node) { return node.mesh_sources(); })) {
         if (known.mesh != mesh) continue;
         Source source;
         source.state = static_cast<State>(known.state);
@@ -131,13 +177,12 @@ std::optional<console::MeshWatcher::Source> ConsoleNode::Watcher::source(const s
 
 std::vector<console::DirectoryRow> ConsoleNode::Watcher::rows(const std::string& mesh, base::TimePoint now) const {
     std::vector<console::DirectoryRow> rows;
-    for (const DirectoryEntry& entry : node_.watched(mesh))
+    for (const DirectoryEntry& entry : ask([&](Node& node) { return node.watched(mesh); }))
         if (const auto id = base::EndpointId::parse(entry.id)) rows.push_back(to_row(entry, *id, now));
     return rows;
 }
 
-void ConsoleNode::Watcher::on_event(const WatchEvent& event) {
-    const Listener& to = listener_;
+void ConsoleNode::Watcher::tell(const Listener& to, const WatchEvent& event) {
     if (event.kind == WatchKind::mesh_appeared || event.kind == WatchKind::mesh_gone)
         return to.meshes ? to.meshes() : void();
     if (event.kind == WatchKind::source) return to.source ? to.source(event.mesh) : void();
@@ -152,7 +197,7 @@ ConsoleNode::ConsoleNode(Loop& loop, console::Console& console, NodeOptions opti
 
 ConsoleNode::~ConsoleNode() {
     if (joining_) loop_.runtime().cancel(*joining_);
-    if (node_) console_.lose_own();
+    if (watcher_) console_.lose_own();
 }
 
 base::Status ConsoleNode::begin() {
@@ -164,7 +209,7 @@ base::Status ConsoleNode::begin() {
 
 // In a turn of its own: the registry is being read.
 void ConsoleNode::on_meshes(const std::set<std::string>& meshes) {
-    if (node_ || joining_ || !options_.seeds.empty() || !meshes.contains(options_.mesh)) return;
+    if (watcher_ || joining_ || !options_.seeds.empty() || !meshes.contains(options_.mesh)) return;
     joining_ = loop_.runtime().defer([this] {
         joining_.reset();
         std::vector<std::string> seeds = seeds_here(options_.mesh, run_dir_);
@@ -177,13 +222,9 @@ void ConsoleNode::on_meshes(const std::set<std::string>& meshes) {
 base::Status ConsoleNode::join(std::vector<std::string> seeds) {
     NodeOptions options = options_;
     options.seeds = std::move(seeds);
-    auto started = Node::start(loop_, options);
-    if (!started) return failed(started.error());
-    auto watcher = std::make_unique<Watcher>(**started);
-    if (const auto watching = (*started)->watch_meshes(); !watching) return failed(watching.error());
-    const auto self = base::EndpointId::parse((*started)->id());
+    auto watcher = std::make_unique<Watcher>(loop_);
+    const auto self = watcher->start(options);
     if (!self) return tl::unexpected(self.error());
-    node_ = std::move(*started);
     watcher_ = std::move(watcher);
     console_.set_own(*self, *watcher_);
     tell(console::SourceState::up, "a member of " + options_.mesh);
@@ -191,8 +232,8 @@ base::Status ConsoleNode::join(std::vector<std::string> seeds) {
 }
 
 void ConsoleNode::leave(std::function<void()> done) {
-    if (node_)
-        node_->shutdown(std::move(done));
+    if (watcher_)
+        watcher_->leave(std::move(done));
     else
         done();
 }

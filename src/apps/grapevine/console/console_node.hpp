@@ -6,6 +6,10 @@
 // It enters its mesh by the seeds that it is given, else by nodes of that mesh that run here, as soon as there is one;
 // meanwhile the console says that it waits. It founds no mesh. Where it knows its run directory, only nodes of that run
 // are meant: another run's mesh may have the same name, and a member of both would join them into one.
+//
+// The node has a thread and a loop of its own. The console's loop waits for the disk, and for queries of up to two
+// seconds, and a node that is silent for so long is declared dead. The console's thread may wait for the node's, never
+// the other way round.
 
 #include <filesystem>
 #include <functional>
@@ -52,7 +56,6 @@ private:
     NodeOptions options_;
     std::filesystem::path run_dir_;
     std::optional<io::TaskId> joining_;
-    std::unique_ptr<Node> node_;
     std::unique_ptr<Watcher> watcher_;
 };
 
