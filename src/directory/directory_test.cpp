@@ -316,5 +316,12 @@ TEST(TwinWatch, TheSameWordsToldAgainProveNothing) {
     EXPECT_TRUE(watch.twin());
 }
 
+TEST(TwinWatch, SeveralLastWordsInOneBreathProveNothing) {
+    TwinWatch watch;
+    for (std::uint64_t i = 0; i < 9; ++i)
+        watch.on_contest(digest(30 + i), digest(20), at(1s) + i * 10ms);
+    EXPECT_FALSE(watch.twin());
+}
+
 }  // namespace
 }  // namespace grapevine::directory

@@ -6,7 +6,8 @@
 // Rules, with their reasons:
 //  1. One such digest proves nothing: a node that restarts with a clock behind hears the last words of its former life.
 //     It answers with a higher sequence (rule 6 of directory.hpp), which the dead cannot answer. A twin does, and so
-//     the third within kWindow, each newer than the one before, is the proof.
+//     the third within kWindow, each newer than the one before, is the proof. Those that come within kApart count
+//     as one: an answer takes longer, and a new neighbour repeats the last words of the dead in one breath.
 //     Its digests may also count lower than ours, or alike: what was said since this node started, and bears another
 //     beginning, is a twin's as well.
 //  2. Of two with one key, the one that started later yields (of two that started in the same millisecond, the one with
@@ -33,6 +34,7 @@ class TwinWatch {
 public:
     static constexpr std::uint64_t kProof = 3;
     static constexpr base::Duration kWindow = std::chrono::seconds(30);
+    static constexpr base::Duration kApart = std::chrono::milliseconds(250);  // Half of Config::urgent_interval.
 
     // `theirs` has this node's signature and is not of its making; `own` is what this node says of itself.
     void on_contest(const wire::Digest& theirs, const wire::Digest& own, base::TimePoint now);
@@ -47,6 +49,7 @@ private:
     std::uint64_t contests_ = 0;
     std::uint64_t streak_ = 0;  // Within kWindow.
     base::TimePoint streak_since_;
+    base::TimePoint counted_at_;
     wire::Sequence last_;  // The newest contest.
 };
 
