@@ -229,6 +229,7 @@ void Directory::accept_digest(const wire::Statement& statement, Source source, b
     const auto& digest = std::get<wire::Digest>(statement.claim);
     const Entry* known = table_.find(statement.signer);
     const bool added = known == nullptr;
+    const bool has_restarted = !added && known->digest.started_unix_ms != digest.started_unix_ms;
     if (added) {
         if (table_.tombstone(statement.signer) != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
@@ -244,6 +245,8 @@ void Directory::accept_digest(const wire::Statement& statement, Source source, b
     const Suspicion* suspicion = suspicions_.find(statement.signer);
     if (suspicion != nullptr && digest.sequence > suspicion->sequence)
         end_suspicion(statement.signer, Refutation::newer_digest, now, out);
+    // Its accusers were right. And it names few neighbours yet, so that with a grace its next end could go unnoticed.
+    if (has_restarted) entry.grace_until = base::TimePoint::min();
     queue_forward(statement, source, now);
     if (!added) return;
     for (const Orphan& orphan : orphans_.take(statement.signer, now))

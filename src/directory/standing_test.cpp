@@ -56,6 +56,17 @@ TEST_F(Standing, AnyNewerDigestRefutesThemAndThenTheyAreNotHeardForAWhile) {
     EXPECT_TRUE(is_suspected());
 }
 
+TEST_F(Standing, ARestartGivesNoGrace) {
+    node_.hear(confirmed(2, 10), at(1s));
+    wire::Digest again = digest(5000);
+    again.started_unix_ms += 5000;
+    again.neighbors = {id(2)};
+    node_.hear(wire::sign(key(1), again).envelope, at(1100ms));
+    ASSERT_FALSE(is_suspected());
+    node_.hear(confirmed(3, 5000), at(2s));
+    EXPECT_TRUE(is_dead_at(4500ms));
+}
+
 TEST_F(Standing, ANeighborThatWasRefutedNeedsTheLongestTimeout) {
     node_.hear(confirmed(2, 10), at(1s));
     speak(11, 1100ms);
