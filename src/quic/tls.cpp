@@ -4,6 +4,7 @@
 #include <cstring>
 #include <ctime>
 
+#include <gnutls/abstract.h>
 #include <ngtcp2/ngtcp2_crypto_gnutls.h>
 
 #include "base/assert.hpp"
@@ -16,34 +17,51 @@ constexpr const char* kPriority =
     "-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:"
     "-CTYPE-ALL:+CTYPE-SRV-RAWPK:+CTYPE-CLI-RAWPK:%DISABLE_TLS13_COMPAT_MODE";
 
-// RFC 8410: SubjectPublicKeyInfo and PKCS#8 of an Ed25519 key, up to the 32 bytes of the key.
+// RFC 8410: SubjectPublicKeyInfo of an Ed25519 key, up to the 32 bytes of the key.
 constexpr std::array<std::uint8_t, 12> kSpkiPrefix{0x30, 0x2a, 0x30, 0x05, 0x06, 0x03,
                                                    0x2b, 0x65, 0x70, 0x03, 0x21, 0x00};
-constexpr std::array<std::uint8_t, 16> kPkcs8Prefix{0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
-                                                    0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20};
 constexpr std::size_t kSpkiBytes = kSpkiPrefix.size() + base::kIdBytes;
 constexpr std::uint8_t kNewSessionTicket = 4;
 constexpr std::size_t kEarlyDataBytes = 0xffffffff;  // The only value that QUIC allows (RFC 9001 section 4.6.1).
 
-template <std::size_t N>
-std::array<std::uint8_t, N + base::kIdBytes> der(const std::array<std::uint8_t, N>& prefix, base::ByteView key) {
-    std::array<std::uint8_t, N + base::kIdBytes> out{};
-    std::copy(prefix.begin(), prefix.end(), out.begin());
-    std::copy(key.begin(), key.end(), out.begin() + N);
-    return out;
+// GnuTLS leaves signing to the key itself: libsodium is several times faster at it than Nettle.
+int sign_with_key(gnutls_privkey_t, gnutls_sign_algorithm_t, void* key, unsigned, const gnutls_datum_t* message,
+                  gnutls_datum_t* out) {
+    const base::Signature signature = static_cast<const base::SecretKey*>(key)->sign({message->data, message->size});
+    out->data = static_cast<unsigned char*>(gnutls_malloc(signature.size()));
+    if (out->data == nullptr) return GNUTLS_E_MEMORY_ERROR;
+    out->size = static_cast<unsigned>(signature.size());
+    std::copy(signature.begin(), signature.end(), out->data);
+    return 0;
 }
 
-gnutls_certificate_credentials_t make_credentials(const base::SecretKey& key) {
+int describe_key(gnutls_privkey_t, unsigned question, void*) {
+    if ((question & GNUTLS_PRIVKEY_INFO_PK_ALGO) != 0) return GNUTLS_PK_EDDSA_ED25519;
+    if ((question & GNUTLS_PRIVKEY_INFO_PK_ALGO_BITS) != 0) return 8 * base::kIdBytes;
+    if ((question & GNUTLS_PRIVKEY_INFO_HAVE_SIGN_ALGO) != 0)
+        return GNUTLS_FLAGS_TO_SIGN_ALGO(question) == GNUTLS_SIGN_EDDSA_ED25519 ? 1 : 0;
+    return -1;
+}
+
+// `key` outlives the credentials.
+gnutls_certificate_credentials_t make_credentials(base::SecretKey& key) {
+    std::array<std::uint8_t, kSpkiBytes> spki{};
+    std::copy(key.id().bytes.begin(), key.id().bytes.end(),
+              std::copy(kSpkiPrefix.begin(), kSpkiPrefix.end(), spki.begin()));
+    const gnutls_datum_t public_der{spki.data(), static_cast<unsigned>(spki.size())};
     gnutls_certificate_credentials_t credentials = nullptr;
-    GRAPEVINE_ASSERT(gnutls_certificate_allocate_credentials(&credentials) == 0, "out of memory");
-    auto spki = der(kSpkiPrefix, key.id().view());
-    auto pkcs8 = der(kPkcs8Prefix, key.seed());
-    const gnutls_datum_t public_part{spki.data(), static_cast<unsigned>(spki.size())};
-    const gnutls_datum_t secret_part{pkcs8.data(), static_cast<unsigned>(pkcs8.size())};
-    const int rv = gnutls_certificate_set_rawpk_key_mem(credentials, &public_part, &secret_part, GNUTLS_X509_FMT_DER,
-                                                        nullptr, GNUTLS_KEY_DIGITAL_SIGNATURE, nullptr, 0, 0);
-    gnutls_memset(pkcs8.data(), 0, pkcs8.size());
-    GRAPEVINE_ASSERT(rv == 0, "GnuTLS refused an Ed25519 key pair");
+    gnutls_pcert_st public_part{};
+    gnutls_privkey_t secret_part = nullptr;
+    const bool is_made =
+        gnutls_certificate_allocate_credentials(&credentials) == 0 && gnutls_privkey_init(&secret_part) == 0 &&
+        gnutls_privkey_import_ext4(secret_part, &key, sign_with_key, nullptr, nullptr, nullptr, describe_key, 0) == 0 &&
+        gnutls_pcert_import_rawpk_raw(&public_part, &public_der, GNUTLS_X509_FMT_DER, GNUTLS_KEY_DIGITAL_SIGNATURE,
+                                      0) == 0;
+    GRAPEVINE_ASSERT(is_made, "GnuTLS refused an Ed25519 key pair");
+    gnutls_certificate_set_flags(credentials, GNUTLS_CERTIFICATE_SKIP_KEY_CERT_MATCH);  // They are one key.
+    // The credentials own both parts from here on.
+    GRAPEVINE_ASSERT(gnutls_certificate_set_key(credentials, nullptr, 0, &public_part, 1, secret_part) == 0,
+                     "out of memory");
     return credentials;
 }
 
@@ -61,7 +79,7 @@ base::Status tls_status(int rv, const char* what) {
 }  // namespace
 
 TlsContext::TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption)
-    : credentials_(make_credentials(key)), priority_(make_priority()), resumption_(resumption) {
+    : key_(key), credentials_(make_credentials(key_)), priority_(make_priority()), resumption_(resumption) {
     for (const std::string& alpn : alpns)
         if (!alpn.empty() && alpn.size() <= kAlpnBytesMax && alpns_.size() < kAlpnsMax) alpns_.push_back(alpn);
     gnutls_certificate_set_verify_function(credentials_.get(), TlsSession::verify_peer);
@@ -102,7 +120,8 @@ base::Status TlsSession::start(const TlsContext& context, ngtcp2_conn* conn, uns
     ref_.get_conn = [](ngtcp2_crypto_conn_ref* ref) { return static_cast<TlsSession*>(ref->user_data)->conn_; };
     const bool resumable = context.resumption() == Resumption::on;
     context_ = resumable ? &context : nullptr;
-    const unsigned flags = role | GNUTLS_ENABLE_RAWPK | GNUTLS_NO_END_OF_EARLY_DATA |
+    // One key share, for X25519: a peer that wants another group asks for it.
+    const unsigned flags = role | GNUTLS_KEY_SHARE_TOP | GNUTLS_ENABLE_RAWPK | GNUTLS_NO_END_OF_EARLY_DATA |
                            (resumable ? GNUTLS_ENABLE_EARLY_DATA | GNUTLS_NO_AUTO_SEND_TICKET : GNUTLS_NO_TICKETS);
     auto status = tls_status(gnutls_init(&session_, flags), "session");
     if (!status) return status;

@@ -79,6 +79,7 @@ private:
                                        Deleter<gnutls_anti_replay_t, gnutls_anti_replay_deinit>>;
     void start_resumption();
     std::vector<std::string> alpns_;
+    base::SecretKey key_;
     Credentials credentials_;
     Priority priority_;
     const Resumption resumption_;
