@@ -1,6 +1,8 @@
 #include "sim/workload_judge.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
 #include <numeric>
 
 namespace grapevine::sim {
@@ -11,8 +13,12 @@ std::string ms_text(base::Duration duration) {
     return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) + " ms";
 }
 
+std::uint64_t pattern_word(std::uint64_t number, std::size_t at) {
+    return (number + at / 8) * 0x9e3779b97f4a7c15ULL;
+}
+
 std::uint8_t pattern_byte(std::uint64_t number, std::size_t at) {
-    return static_cast<std::uint8_t>((number + at / 8) * 0x9e3779b97f4a7c15ULL >> (8U * (at % 8)));
+    return static_cast<std::uint8_t>(pattern_word(number, at) >> (8U * (at % 8)));
 }
 
 }  // namespace
@@ -37,15 +43,20 @@ std::string_view name(Promise promise) {
 
 base::Bytes pattern_bytes(std::uint64_t number, std::size_t size, std::size_t offset) {
     base::Bytes bytes(size);
-    for (std::size_t i = 0; i < size; ++i)
+    std::size_t i = 0;
+    for (; i < size && (offset + i) % 8 != 0; ++i)
+        bytes[i] = pattern_byte(number, offset + i);
+    for (; std::endian::native == std::endian::little && i + 8 <= size; i += 8) {
+        const std::uint64_t word = pattern_word(number, offset + i);
+        std::memcpy(&bytes[i], &word, 8);
+    }
+    for (; i < size; ++i)
         bytes[i] = pattern_byte(number, offset + i);
     return bytes;
 }
 
 bool is_pattern(std::uint64_t number, base::ByteView data, std::size_t offset) {
-    for (std::size_t i = 0; i < data.size(); ++i)
-        if (data[i] != pattern_byte(number, offset + i)) return false;
-    return true;
+    return std::equal(data.begin(), data.end(), pattern_bytes(number, data.size(), offset).data());
 }
 
 void WorkloadJudge::find(std::string finding) {
