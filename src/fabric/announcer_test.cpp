@@ -314,7 +314,7 @@ TEST(Announcer, OwnWordsOfALaterLifeAreJumpedOver) {
     gateway.own({1}, at(0s));
     gateway.hear(1, summary("mesh1", 9000, {1}), at(10s));
     ASSERT_EQ(occasions(gateway), std::vector{Occasion::correction});
-    EXPECT_EQ(gateway.spoken()[0].sequence, wire::Sequence{9001});
+    EXPECT_EQ(gateway.spoken()[0].sequence, wire::Sequence{9001 + kSummariesMissedMax});
     EXPECT_EQ(gateway.backbone.counters().sequence_jumps, 1U);
     gateway.hear(1, summary("mesh1", 9000, {1}), at(11s));
     EXPECT_EQ(gateway.refused(Refusal::own_echo), 1U);

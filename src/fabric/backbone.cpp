@@ -57,7 +57,10 @@ void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope,
     if (envelope.size() > wire::kSummaryMax) return refuse(from, Refusal::oversized, out);
     const auto seen = wire::glance_at_summary(envelope);
     if (seen) {
-        if (const auto refusal = screen(envelope, *seen, now)) return refuse(from, *refusal, out);
+        const auto refusal = screen(envelope, *seen, now);
+        const bool is_outdated = refusal == Refusal::not_newer || refusal == Refusal::after_removal;
+        if (is_outdated && from == seen->signer) remind(from, now, out);
+        if (refusal) return refuse(from, *refusal, out);
     }
     const auto heard = wire::open_summary(envelope, config_.verified);
     if (!heard) return refuse(from, refusal_of(heard.error().fault), out);
@@ -167,6 +170,12 @@ void Backbone::refuse(const base::EndpointId& from, Refusal refusal, Effects& ou
     out.emplace_back(Refused{from, refusal});
 }
 
+// Rule 3.
+void Backbone::remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out) {
+    const base::ByteView words = table_.last_words(neighbor);
+    if (reminders_.take(config_.reminders, now)) out.emplace_back(Remind{neighbor, {words.begin(), words.end()}});
+}
+
 void Backbone::emit_due(base::TimePoint now, Effects& out) {
     const auto occasion = announcer_.due(now);
     if (!occasion) return;
@@ -213,6 +222,8 @@ bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
 void Backbone::accept_own(const base::EndpointId& from, const wire::Summary& summary, base::TimePoint now,
                           Effects& out) {
     if (!announcer_.jump_above(summary.sequence, now)) return refuse(from, Refusal::implausible, out);
+    // So far that the others know it for another life (rule 6).
+    announcer_.jump_above(wire::Sequence{summary.sequence.value + kSummariesMissedMax}, now);
     ++counters_.sequence_jumps;
     emit_due(now, out);
 }
@@ -220,7 +231,7 @@ void Backbone::accept_own(const base::EndpointId& from, const wire::Summary& sum
 void Backbone::accept(const wire::SignedSummary& heard, base::TimePoint now, Effects& out) {
     ++counters_.accepted;
     const std::string& mesh = heard.summary.mesh;
-    const Placed placed = table_.put(heard.signer, heard.summary, now);
+    const Placed placed = table_.put(heard, now);
     for (const auto& [gone, cause] : placed.gone)
         tell_gone(gone, cause, out);
     if (mesh == config_.mesh) return accept_fellow(heard, now, out);

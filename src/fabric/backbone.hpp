@@ -9,8 +9,10 @@
 //     and the signer names itself among the gateways: a gateway speaks for its mesh, nobody else. What is cheap to
 //     check comes before the signature. All else is refused and counted by cause.
 //  3. The larger sequence wins, whatever any clock says. The first one is the wall time of the start; hearing its own
-//     signature on a sequence not below its own, this node jumps above it and speaks again. Staleness is judged by the
-//     receiver's monotonic time alone.
+//     signature on a sequence not below its own, this node jumps above it and speaks again. So a neighbour that
+//     hands over an outdated summary of its own is reminded of its newest one: it may have restarted with its clock
+//     behind, and would else not be heard until its grave is gone. Staleness is judged by the receiver's monotonic time
+//     alone.
 //  4. A closed mesh's summary counts only with a ticket of the authority that is pinned for that mesh, or else was seen
 //     first. A gateway that speaks for the mesh already, or is named by one that does, may name another authority: so a
 //     mesh changes it, gateway by gateway, and meanwhile the tickets of both count. Where a mesh was first heard of as
@@ -75,6 +77,7 @@ public:
 
 private:
     void refuse(const base::EndpointId& from, Refusal refusal, Effects& out);
+    void remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out);
     void emit_due(base::TimePoint now, Effects& out);
     void retry_seeds(base::TimePoint now, Effects& out);
     [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::SummaryGlance& seen,
@@ -88,6 +91,7 @@ private:
     void tell_gone(const std::string& mesh, GoneCause cause, Effects& out);
 
     BackboneConfig config_;
+    base::TokenBucket reminders_;
     base::EndpointId self_;
     Counters counters_;
     Announcer announcer_;

@@ -111,6 +111,22 @@ TEST(Backbone, GravesEndAndAreBounded) {
     EXPECT_FALSE(gateway.backbone.next_deadline());
 }
 
+TEST(Backbone, ANeighborWhoseClockWentBackIsRemindedOfItsLastWords) {
+    Gateway gateway;
+    const Bytes last = said(99, summary("mesh2", 9000, {99}));
+    const Bytes behind = said(99, summary("mesh2", 10, {99}));
+    gateway.hear(last, at(0s));
+    gateway.hear(behind, at(100s));
+    EXPECT_EQ(gateway.out, (Effects{Remind{id(99), last}, Refused{id(99), Refusal::not_newer}}));
+    gateway.run_until(at(200s));
+    std::size_t reminders = 0;
+    for (int i = 0; i < 50; ++i) {
+        gateway.hear(behind, at(200s));
+        reminders += pick<Remind>(gateway.out).size();
+    }
+    EXPECT_EQ(reminders, 4U) << "also by its grave, and not without end";
+}
+
 TEST(Backbone, AKeySpeaksForOneMesh) {
     Gateway gateway;
     gateway.hear(9, summary("mesh2", 10, {9}), at(0s));

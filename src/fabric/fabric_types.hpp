@@ -99,6 +99,7 @@ struct BackboneConfig {
     std::size_t speakers_max = 6;  // Of a mesh: both sides of a split one.
     std::size_t graves_max = 4096;
     base::RateLimit summaries_per_signer{1, 8};
+    base::RateLimit reminders{1, 4};         // All together.
     base::RateLimit new_speakers{50, 2048};  // All together; the burst is a whole fabric that greets a newcomer.
 
     base::VerificationMemo* verified = nullptr;  // Shared, outlives the backbone; null: every signature is verified.
@@ -154,6 +155,12 @@ struct Broadcast {
     base::TraceContext context{};  // As Contexts gave it.
     friend bool operator==(const Broadcast&, const Broadcast&) = default;
 };
+// Send these bytes to that neighbour on the topic, and no further: rule 3 of backbone.hpp.
+struct Remind {
+    base::EndpointId neighbor;
+    base::Bytes envelope;
+    friend bool operator==(const Remind&, const Remind&) = default;
+};
 // Subscribe to the topic, through these peers. Comes again, with all of them, when this node's fellows change, and with
 // the seeds that nobody names while there are such.
 struct JoinBackbone {
@@ -192,7 +199,7 @@ struct Refused {
     friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-using Effect = std::variant<Broadcast, JoinBackbone, LeaveBackbone, MeshAppeared, MeshChanged, MeshGone,
+using Effect = std::variant<Broadcast, Remind, JoinBackbone, LeaveBackbone, MeshAppeared, MeshChanged, MeshGone,
                             OwnMeshElsewhere, Refused>;
 using Effects = std::vector<Effect>;
 

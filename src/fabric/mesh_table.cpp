@@ -67,7 +67,15 @@ bool MeshTable::is_vouched(const base::EndpointId& signer, std::string_view mesh
     });
 }
 
-Placed MeshTable::put(const base::EndpointId& signer, const wire::Summary& summary, base::TimePoint now) {
+base::ByteView MeshTable::last_words(const base::EndpointId& signer) const {
+    if (const Speaker* known = find(signer)) return known->envelope;
+    const auto grave = graves_.find(signer);
+    return grave == graves_.end() ? base::ByteView{} : base::ByteView(grave->second.envelope);
+}
+
+Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
+    const base::EndpointId& signer = heard.signer;
+    const wire::Summary& summary = heard.summary;
     Placed placed;
     make_room(signer, summary.mesh, now, placed);
     const auto [at, fresh] = meshes_.try_emplace(summary.mesh);
@@ -88,7 +96,7 @@ Placed MeshTable::put(const base::EndpointId& signer, const wire::Summary& summa
                            summary.sequence.value > known->second.summary.sequence.value + kSummariesMissedMax;
     const bool changed = known == mesh.speakers.end() || differs(known->second.summary, summary);
     if (!fresh && changed) placed.kind = Placed::Kind::changed;
-    speaker(mesh, signer, summary, now);
+    speaker(mesh, signer, summary, now).envelope = heard.envelope;
     vouch(mesh);
     supersede(mesh, signer, now);
     return placed;
@@ -277,7 +285,8 @@ void MeshTable::bury(const base::EndpointId& signer, const Speaker& speaker, bas
         graves_.erase(burials_.begin()->second);
         burials_.erase(burials_.begin());
     }
-    graves_.insert_or_assign(signer, Grave{speaker.summary.sequence, now + config_.grave_life, speaker.bucket});
+    graves_.insert_or_assign(
+        signer, Grave{speaker.summary.sequence, now + config_.grave_life, speaker.bucket, speaker.envelope});
     burials_.emplace(now + config_.grave_life, signer);
 }
 

@@ -40,6 +40,7 @@ namespace grapevine::fabric {
 
 struct Speaker {
     wire::Summary summary;
+    base::Bytes envelope;  // Of the summary.
     base::TimePoint first_heard;
     base::TimePoint heard_at;
     base::TokenBucket bucket;
@@ -81,7 +82,9 @@ public:
     // Whether it is vouched for as a speaker of this mesh, or named by one that is (rule 4).
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
     // The summary was screened and is admitted.
-    Placed put(const base::EndpointId& signer, const wire::Summary& summary, base::TimePoint now);
+    Placed put(const wire::SignedSummary& heard, base::TimePoint now);
+    // The envelope of the newest summary of a speaker, also of one that was removed. Empty if there is none.
+    [[nodiscard]] base::ByteView last_words(const base::EndpointId& signer) const;
     // Removes what is stale.
     Expired expire(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -99,6 +102,7 @@ private:
         wire::Sequence sequence;
         base::TimePoint until;
         base::TokenBucket bucket;  // Removal does not refill it.
+        base::Bytes envelope;
     };
 
     [[nodiscard]] bool is_protected(std::string_view mesh) const;

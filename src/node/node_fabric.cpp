@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/blake3.hpp"
 #include "base/overloaded.hpp"
 #include "node/node_impl.hpp"
 #include "wire/names.hpp"
@@ -45,6 +46,11 @@ void Node::Impl::carry_out(fabric::Effects& effects) {
                        [&](const fabric::Broadcast& e) {
                            (void)gossip_.broadcast(mesh_->fabric.topic(), e.envelope, wire::ScopeKind::swarm, now_,
                                                    work_.gossip);
+                       },
+                       [&](const fabric::Remind& e) {
+                           const base::MessageId id{base::blake3(e.envelope)};
+                           const wire::Gossip words{id, e.envelope, {wire::ScopeKind::neighbors, wire::Round{0}}};
+                           say({e.neighbor}, mesh_->fabric.topic(), wire::BroadcastMessage(words));
                        },
                        [&](const fabric::JoinBackbone& e) { join_backbone(e.peers); },
                        [&](const fabric::LeaveBackbone& e) {
