@@ -52,7 +52,7 @@ def clients_leave_a_relay_that_fails(home):
 
 
 def the_console_neither_fails_a_trial_nor_is_misled(home):
-    """Its node compares no clocks. And a node that has lost its entry among the running ones to a full disk still runs."""
+    """Its node compares no clocks. And a node whose disk is full still runs, and is found."""
     with cli.Program(home, "up", "--json", "--meshes", "1", "--per-mesh", NODES, "--allow-faults") as up:
         state, console = converged(up)
         cli.wait_until(lambda: (console.own() or {}).get("state") == "member", 30, "its own node")
@@ -62,6 +62,7 @@ def the_console_neither_fails_a_trial_nor_is_misled(home):
         with cli.Program(home, "chaos", "run", "disk-full", victim["name"], "--events") as command:
             command.event("noticed", 120)
             assert console.nodes()[victim["id"]]["process"] == "ready"
+            assert "the disk is full" in cli.run(home, "health", "--node", victim["name"])[1]
         assert up.end() == 0
 
 
@@ -94,6 +95,7 @@ def what_cannot_be_done_is_said_in_a_line(home):
                                   (("run", "partition-pair", name), 2, "partition-pair"),
                                   (("run", "clock-skew"), 3, "record traces"),
                                   (("soak", "--report", home / "none" / "x"), 2, "its folder is not there"),
+                                  (("soak", "--report", "/proc/x"), 2, "cannot be written"),
                                   (("soak", "--spare", "nobody"), 4, "--spare: no node 'nobody'"),
                                   (("soak", "--while", "delivery=many"), 2, "delivery=N/s")):
             got, out, err = cli.run(home, "chaos", *words, "--up", up.run_dir)
@@ -141,6 +143,23 @@ def one_fault_does_not_end_another(home):
         assert [fault.split()[0] for fault in faults] == ["kill-node", "restart-node"], faults
 
 
+def a_soak_that_is_interrupted_has_not_passed(home):
+    with Hurt(home) as up:
+        words = "--primitives", "restart-node", "--for", "1h", "--report", home / "report.json", "--up", up.run_dir
+        with cli.Program(home, "chaos", "soak", *words) as soak:
+            assert ": passed" in soak.line(60)
+            assert soak.end() == 3
+        report = json.loads((home / "report.json").read_text())
+        assert report["interrupted"] and not report["passed"], report
+
+
+def a_control_is_replayed_as_a_control(home):
+    with Hurt(home) as up:
+        up.chaos("soak", "--primitives", "kill-node", "--for", "1s", "--control", "--report", home / "report.json")
+        again = up.chaos("replay", home / "report.json")
+        assert again["control"] and again["passed"], again
+
+
 def a_soak_is_done_again_by_its_report(home):
     with Hurt(home) as up:
         words = "--primitives", "kill-node,wedge-node,slow-link", "--for", "10s", "--seed", "7"
@@ -154,4 +173,6 @@ if __name__ == "__main__":
     sys.exit(cli.main([survivors_notice, clients_leave_a_relay_that_fails, the_console_neither_fails_a_trial_nor_is_misled,
                        events_come_as_they_happen, nobody_notices_what_was_not_done, what_cannot_be_done_is_said_in_a_line,
                        nodes_that_do_not_allow_it_are_left_alone, a_command_that_is_killed_leaves_nothing_behind,
-                       what_ends_meanwhile_fails_the_trial, one_fault_does_not_end_another, a_soak_is_done_again_by_its_report]))
+                       what_ends_meanwhile_fails_the_trial, one_fault_does_not_end_another,
+                       a_soak_that_is_interrupted_has_not_passed, a_control_is_replayed_as_a_control,
+                       a_soak_is_done_again_by_its_report]))

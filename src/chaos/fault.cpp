@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
@@ -53,6 +54,7 @@ base::Status take_setting(Fault& fault, std::string_view word) {
         if (rule.parameter == Parameter::count_ || name(rule.parameter) != key) continue;
         const auto value = parse_value(word.substr(equals + 1), rule);
         if (!value) return tl::unexpected(value.error());
+        if (rule.parameter == Parameter::offset && *value == 0) return base::invalid("offset: 0 would change nothing");
         fault.set(rule.parameter, *value);
         return {};
     }
@@ -62,6 +64,8 @@ base::Status take_setting(Fault& fault, std::string_view word) {
 base::Status take_target(Fault& fault, std::string_view word) {
     if (word.size() > kTargetBytesMax)
         return base::invalid(quoted(word) + ": a target has at most " + std::to_string(kTargetBytesMax) + " bytes");
+    if (std::ranges::any_of(word, [](unsigned char c) { return c < ' ' || c > '~'; }))
+        return base::invalid(quoted(word) + ": a target has printable ASCII only");
     if (std::find(fault.targets.begin(), fault.targets.end(), word) != fault.targets.end())
         return base::invalid(quoted(word) + ": is named twice");
     if (fault.targets.size() == kTargetsMax)
@@ -78,7 +82,7 @@ base::Status check_number(const Fault& fault) {
     const bool fits = range == nullptr ? count == rules.targets : static_cast<std::int64_t>(count) >= range->least;
     if (fits) return {};
     return base::invalid(
-        std::string(rules.name) + ": has " + std::to_string(count) + " targets: want " +
+        std::string(rules.name) + ": has " + std::to_string(count) + (count == 1 ? " target" : " targets") + ": want " +
         (range == nullptr ? std::to_string(rules.targets) : written(*range, range->least) + " or more"));
 }
 
@@ -104,8 +108,11 @@ base::Result<Fault> parse_fault(std::string_view line) {
     const auto primitive = parse_primitive(next_word());
     if (!primitive) return tl::unexpected(primitive.error());
     Fault fault = usual(*primitive);
+    std::set<std::string_view> keys;
     for (std::string_view word = next_word(); !word.empty(); word = next_word()) {
         const bool is_setting = word.find('=') != std::string_view::npos && word.find('/') == std::string_view::npos;
+        if (const std::string_view key = word.substr(0, word.find('=')); is_setting && !keys.insert(key).second)
+            return base::invalid(quoted(key) + ": is given twice");
         const auto status = is_setting ? take_setting(fault, word) : take_target(fault, word);
         if (!status) return tl::unexpected(status.error());
     }

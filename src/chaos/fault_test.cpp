@@ -47,7 +47,10 @@ TEST(Faults, RefusalsNameTheOffenderAndTheRule) {
     EXPECT_EQ(refusal("kil-node"), "'kil-node': is not a way to hurt a cluster; did you mean kill-node?");
     EXPECT_EQ(refusal(""), "'': is not a way to hurt a cluster; they are listed by grapevine chaos ls");
     EXPECT_EQ(refusal("kill-node a b"), "kill-node: has 2 targets: want 1");
-    EXPECT_EQ(refusal("burst-kill a"), "burst-kill: has 1 targets: want 2 or more");
+    EXPECT_EQ(refusal("burst-kill a"), "burst-kill: has 1 target: want 2 or more");
+    EXPECT_EQ(refusal("slow-link delay=1s delay=2s"), "'delay': is given twice");
+    EXPECT_EQ(refusal("clock-skew offset=0s"), "offset: 0 would change nothing");
+    EXPECT_TRUE(refusal("kill-node \x1b[2J").ends_with("a target has printable ASCII only"));
     EXPECT_EQ(refusal("flap-link a a"), "'a': is named twice");
     EXPECT_EQ(refusal("kill-node a loss=10"), "'loss': kill-node does not take it");
     EXPECT_EQ(refusal("lossy-link a b loss=95"), "loss: '95': want 10% to 90%");

@@ -161,6 +161,7 @@ std::string to_json(const SoakReport& report) {
                                         {"seed", report.plan.seed},
                                         {"control", report.deed == Deed::nothing},
                                         {"lasted_ms", ms(report.lasted)},
+                                        {"interrupted", report.is_interrupted},
                                         {"passed", report.passed()},
                                         {"counts", counts_of(report)},
                                         {"plan", plan},
@@ -176,8 +177,11 @@ base::Result<SoakReport> read_report(std::string_view text) {
     const json::value value = json::parse(text, error);
     if (error || !value.is_object()) return base::invalid("report: is no JSON object");
     const json::object& in = value.get_object();
+    if (!in.contains("steps")) return base::invalid("report: has no steps: want what chaos soak --report wrote");
     Reader reader;
     SoakReport report;
+    if (const json::value* control = in.if_contains("control"); control != nullptr && *control != json::value(false))
+        report.deed = Deed::nothing;
     report.build = reader.text(in, "build");
     report.plan.seed = reader.number(in, "seed");
     for (const json::value& node : reader.array(in, "nodes", kNodesMax))

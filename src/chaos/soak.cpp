@@ -44,6 +44,7 @@ public:
     }
     SoakReport end() {
         report_.lasted = age();
+        report_.is_interrupted = options_.is_cancelled && options_.is_cancelled();
         return std::move(report_);
     }
 
@@ -89,7 +90,8 @@ std::size_t SoakReport::count(Verdict verdict) const {
 }
 
 bool SoakReport::passed() const {
-    return count(Verdict::passed) > 0 && count(Verdict::passed) + count(Verdict::skipped) == steps.size();
+    return !is_interrupted && count(Verdict::passed) > 0 &&
+           count(Verdict::passed) + count(Verdict::skipped) == steps.size();
 }
 
 SoakReport run_soak(Cluster& cluster, const PlanOptions& planned, base::Duration length, const SoakOptions& options) {
@@ -100,7 +102,8 @@ SoakReport run_soak(Cluster& cluster, const PlanOptions& planned, base::Duration
     return soak.end();
 }
 
-SoakReport replay(Cluster& cluster, const SoakReport& earlier, const SoakOptions& options) {
+SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options) {
+    options.trial.deed = earlier.deed;
     Soak soak(cluster, earlier.plan, options);
     const auto names = successors(earlier, soak.report());
     for (const StepResult& done : earlier.steps) {

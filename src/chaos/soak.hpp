@@ -36,9 +36,10 @@ struct SoakReport {
     std::vector<StepResult> steps;
     std::vector<UsageSample> usage;  // Of each node, after each step.
     base::Duration lasted{};
+    bool is_interrupted = false;  // It was cancelled before its end.
 
     [[nodiscard]] std::size_t count(Verdict verdict) const;
-    // Something was done, and all of it passed.
+    // Something was done, all of it passed, and it was not interrupted.
     [[nodiscard]] bool passed() const;
 };
 
@@ -52,8 +53,8 @@ struct SoakOptions {
 [[nodiscard]] SoakReport run_soak(Cluster& cluster, const PlanOptions& plan, base::Duration length,
                                   const SoakOptions& options = {});
 
-// The same steps again. If these are other nodes in the same places, as after a new start of a demo, each takes the
-// place of the one that had the same mesh and type, in the order of names.
-[[nodiscard]] SoakReport replay(Cluster& cluster, const SoakReport& earlier, const SoakOptions& options = {});
+// The same steps again, and a control as a control. If these are other nodes in the same places, as after a new start
+// of a demo, each takes the place of the one that had the same mesh and type, in the order of names.
+[[nodiscard]] SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options = {});
 
 }  // namespace grapevine::chaos

@@ -27,6 +27,13 @@ std::vector<std::string> running(const std::vector<Node>& nodes) {
     return names;
 }
 
+std::string why_no_target(const Fault& fault) {
+    const PrimitiveSpec& rules = spec(fault.primitive);
+    return std::string(rules.name) + ": has no target: " +
+           (rules.target == TargetKind::relay ? "no node serves a relay"
+                                              : "no mesh has enough nodes to hurt, and two more to notice it");
+}
+
 class Trial {
 public:
     Trial(Cluster& cluster, std::span<const Fault> faults, const TrialOptions& options)
@@ -113,7 +120,7 @@ std::string Trial::unfit() {
     result_.running_before = running(nodes_);
     const std::vector<std::string> relays = cluster_.relays();
     for (const Fault& fault : faults_) {
-        if (fault.targets.empty()) return std::string(spec(fault.primitive).name) + ": has no target";
+        if (fault.targets.empty()) return why_no_target(fault);
         for (const std::string& target : fault.targets) {
             if (spec(fault.primitive).target == TargetKind::relay) {
                 if (std::find(relays.begin(), relays.end(), target) == relays.end()) return target + ": no such relay";
@@ -291,9 +298,11 @@ void Trial::heal(Revert& revert) {
     for (const Fault& fault : faults_)
         limit = std::max(limit, spec(fault.primitive).heal.within);
     base::Status undone = tl::unexpected(base::Error{});
+    std::string hindrance;  // Why the fault could not be ended at first.
     const auto look_again = [&]() -> std::string {
         if (!undone) {
             undone = revert.now();
+            if (!undone && hindrance.empty()) hindrance = undone.error().message;
             if (!undone) return undone.error().message;
             observer_.on_reverted();
         }
@@ -310,6 +319,8 @@ void Trial::heal(Revert& revert) {
     if (wrong.empty()) {
         result_.healed_after = cluster_.now() - reverted;
         observer_.on_healed(*result_.healed_after);
+    } else if (!hindrance.empty()) {
+        judge(Verdict::not_healed, "the fault could not be ended: " + hindrance);
     } else if (std::string crash = crashed_since(cluster_, nodes_, faults_); !crash.empty()) {
         is_judged_ = false;  // This explains whatever else was found.
         judge(Verdict::not_healed, std::move(crash));

@@ -124,7 +124,8 @@ TEST(Trial, IsSkippedWhereItMakesNoSense) {
         EXPECT_EQ(result.verdict, Verdict::skipped);
         return result.why;
     };
-    EXPECT_EQ(why("kill-node"), "kill-node: has no target");
+    EXPECT_EQ(why("kill-node"),
+              "kill-node: has no target: no mesh has enough nodes to hurt, and two more to notice it");
     EXPECT_EQ(why("kill-node mesh9.broker.000000"), "mesh9.broker.000000: no such node");
     EXPECT_EQ(why("relay-killed https://nobody/"), "https://nobody/: no such relay");
     EXPECT_EQ(why("relay-killed https://relay1/"), "nobody is there who could notice it");

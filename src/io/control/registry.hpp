@@ -58,6 +58,8 @@ base::Result<Record> decode_record(std::string_view text) {
     return status ? base::Result<Record>(std::move(record)) : tl::unexpected(status.error());
 }
 
+inline constexpr std::chrono::hours kRecordAgeMax{24};
+
 // The registry's directory, or a folder in it, made 0700 if absent. Refused unless it is ours alone.
 base::Result<std::filesystem::path> registry_dir(std::string_view folder = {});
 
@@ -76,9 +78,13 @@ public:
         return write_file_atomically("registry file", place_of(record), encode_record(record) + '\n', 0600,
                                      Durability::process);
     }
-    // Adds it if it is not there, as when a cleaner of temporary files has removed the directory.
+    // Adds it if it is not there, as when a cleaner of temporary files has removed the directory. Once a day it
+    // is written anew, because such cleaners go by age.
     base::Status keep(const Record& record) const {
-        return ::access(place_of(record).c_str(), F_OK) == 0 ? base::Status{} : add(record);
+        std::error_code error;
+        const auto written = std::filesystem::last_write_time(place_of(record), error);
+        const bool is_fresh = !error && std::filesystem::file_time_type::clock::now() - written < kRecordAgeMax;
+        return is_fresh ? base::Status{} : add(record);
     }
     // Nothing if the entry is another process's by now.
     void remove(const Record& record) const {

@@ -194,7 +194,7 @@ int run_test_run(const cli::Parsed& parsed) {
     if (!runs) return cli::fail_with(runs.error());
     if (!seed) return cli::fail_with(seed.error());
     if (const auto supervisor = connect_supervisor(parsed); !supervisor) return fail_query(supervisor.error());
-    auto arena = enter(parsed, Faults::welcome);
+    auto arena = enter(parsed, parsed.has("--with-faults") ? Faults::needed : Faults::welcome);
     if (!arena) return fail_query(arena.error());
     end_on_signals();
     Ground ground(parsed, *arena->cluster, *seed);

@@ -29,7 +29,7 @@ using namespace std::chrono_literals;
 using boost::json::object;
 
 constexpr const char* kCodes =
-    "0 passed, 1 not, 2 usage, 3 skipped (as without its target), 4 no nodes or grapevine up, 5 denied";
+    "0 passed, 1 not, 2 usage, 3 skipped or interrupted, 4 no nodes or grapevine up, 5 denied";
 constexpr std::size_t kWordsMax = 80;  // Of one fault.
 
 std::string limit_text(const chaos::Limit& limit) {
@@ -111,9 +111,10 @@ std::string verdict_text(const Terminal& terminal, const chaos::TrialResult& res
     return result.why.empty() ? text : text + ": " + harmless(result.why);
 }
 
-std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& result) {
+std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& result, chaos::Deed deed) {
     const Terminal terminal = inspect_terminal(STDOUT_FILENO);
     std::string text = chaos::to_text(fault) + "\n" + verdict_text(terminal, result) + "\n";
+    if (deed == chaos::Deed::nothing) return "control, nothing was done: " + text;
     std::vector<std::vector<Cell>> rows;
     for (const chaos::Notice& notice : result.notices)
         rows.push_back({{notice.observer},
@@ -164,9 +165,8 @@ int run_trial_command(const cli::Parsed& parsed) {
         events.ended();
         return code_of(result.verdict);
     }
-    const std::string head = parsed.has("--control") ? "control, nothing was done: " : "";
     const std::string text = parsed.has("--json") ? boost::json::serialize(trial_object(*fault, result)) + "\n"
-                                                  : head + trial_text(*fault, result);
+                                                  : trial_text(*fault, result, options.deed);
     if (print(text) != 0) return cli::exit_code(cli::Exit::failed);
     return code_of(result.verdict);
 }
@@ -177,9 +177,10 @@ void show_step(const chaos::StepResult& step) {
     std::string faults;
     for (const chaos::Fault& fault : step.step.faults)
         faults += (faults.empty() ? "" : " + ") + chaos::to_text(fault);
-    (void)print(duration_text(step.at) + "  " + faults + ": " + verdict_text(terminal, step.result) +
-                ", noticed after " + time_or_dash(step.result.noticed_after()) + ", healed after " +
-                time_or_dash(step.result.healed_after) + "\n");
+    std::string line = duration_text(step.at) + "  " + faults + ": " + verdict_text(terminal, step.result);
+    if (const auto noticed = step.result.noticed_after()) line += ", noticed after " + time_or_dash(noticed);
+    if (step.result.healed_after) line += ", healed after " + time_or_dash(step.result.healed_after);
+    (void)print(line + "\n");
 }
 
 std::vector<SideLoad::Sender> senders_of(ProcessCluster& cluster) {
@@ -216,28 +217,29 @@ std::string load_text(const LoadTotals& totals) {
     return text + ", " + std::to_string(totals.lost) + " without an outcome\n";
 }
 
+base::Status write_report(const std::filesystem::path& path, const std::string& json) {
+    return io::write_file_atomically("--report", path, json, 0644, io::Durability::process);
+}
+
 int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const std::optional<LoadTotals>& load,
              EventLines& events) {
     boost::json::error_code ignored;
     boost::json::value whole = boost::json::parse(chaos::to_json(report), ignored);
     if (load && whole.is_object()) whole.get_object()["load"] = load_value(*load);
     const std::string json = boost::json::serialize(whole) + "\n";
-    if (parsed.has("--report")) {
-        const auto written =
-            io::write_file_atomically("--report", parsed.text("--report"), json, 0644, io::Durability::process);
-        if (!written) return cli::fail_with(written.error());
-    }
+    const base::Status written = parsed.has("--report") ? write_report(parsed.text("--report"), json) : base::Status{};
     const std::size_t passed = report.count(chaos::Verdict::passed), skipped = report.count(chaos::Verdict::skipped);
     const std::size_t failed = report.steps.size() - passed - skipped;
     const std::string summary = std::to_string(passed) + " passed, " + std::to_string(failed) + " failed, " +
-                                std::to_string(skipped) + " skipped in " + duration_text(report.lasted) + "\n" +
-                                (load ? load_text(*load) : "");
+                                std::to_string(skipped) + " skipped in " + duration_text(report.lasted) +
+                                (report.is_interrupted ? ", interrupted\n" : "\n") + (load ? load_text(*load) : "");
     if (parsed.has("--events"))
         events.ended(load ? object{{"load", load_value(*load)}} : object{});
     else if (print(parsed.has("--json") ? json : summary) != 0)
         return cli::exit_code(cli::Exit::failed);
+    if (!written) return cli::fail_with(written.error());
     if (failed > 0 || (load && load->lost > 0)) return cli::exit_code(cli::Exit::failed);
-    return passed > 0 ? 0 : cli::exit_code(cli::Exit::not_ready);
+    return report.passed() ? 0 : cli::exit_code(cli::Exit::not_ready);
 }
 
 base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
@@ -264,8 +266,9 @@ base::Status check_report_path(const std::filesystem::path& path) {
     const std::string subject = io::file_subject("--report", path);
     if (std::filesystem::exists(path, error) && !std::filesystem::is_regular_file(path, error))
         return base::invalid(subject + ": is not a regular file");
-    if (::access(std::filesystem::absolute(path, error).parent_path().c_str(), W_OK) != 0)
-        return base::invalid(subject + ": its folder is not there, or cannot be written");
+    const std::filesystem::path probe = path.string() + ".probe-" + std::to_string(::getpid());
+    if (!write_report(probe, "{}")) return base::invalid(subject + ": its folder is not there, or cannot be written");
+    std::filesystem::remove(probe, error);
     return {};
 }
 
@@ -371,6 +374,7 @@ Command chaos_soak_command() {
                   {"--at-once", cli::Arity::one, "N", "faults of one step, at most", "1"},
                   {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
                   {"--spare", cli::Arity::one, "NODE,...", "never targets, so that a leak would show in them"},
+                  kControlFlag,
                   kKernelFlag,
                   kWhileFlag,
                   kReportFlag,

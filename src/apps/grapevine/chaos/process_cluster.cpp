@@ -234,17 +234,18 @@ base::Status ProcessCluster::release() {
     if (!holding_) return {};
     const auto reply = holding_->ask(encode(ReleaseRequest{}));
     holding_.reset();
-    return reply ? base::Status{} : tl::unexpected(reply.error());
+    return reply ? base::Status{} : base::fail(reply.error().code, "grapevine up: " + reply.error().message);
 }
 
-// A node that has nothing to write does not notice a full disk. Its entry among the running nodes is one that it writes
-// again soon, as after a cleaner of temporary files.
-void ProcessCluster::forget_entries(const std::vector<std::string>& nodes) const {
+// A node that has nothing to write does not notice a full disk. It soon writes its entry among the running nodes again
+// if that is old.
+void ProcessCluster::age_entries(const std::vector<std::string>& nodes) const {
     const auto dir = io::registry_dir();
+    const auto long_ago = std::filesystem::file_time_type::clock::now() - 2 * io::kRecordAgeMax;
     std::error_code ignored;
     for (const std::string& node : nodes)
         if (const Process* process = find(node); dir && process != nullptr)
-            std::filesystem::remove(*dir / (process->id + ".json"), ignored);
+            std::filesystem::last_write_time(*dir / (process->id + ".json"), long_ago, ignored);
 }
 
 NodePorts ProcessCluster::ports() {
@@ -283,7 +284,7 @@ base::Status ProcessCluster::apply(const chaos::Fault& fault) {
         hurt_.push_back(one.node);
         done = line_to(one.node)->begin_fault(one.request);
     }
-    if (done && fault.primitive == chaos::Primitive::disk_full) forget_entries(fault.targets);
+    if (done && fault.primitive == chaos::Primitive::disk_full) age_entries(fault.targets);
     if (!done) (void)revert();
     return done;
 }

@@ -63,7 +63,7 @@ private:
     NodeLine* line_to(const std::string& node);
     [[nodiscard]] bool allows_faults(const Process& process);
     [[nodiscard]] NodePorts ports();
-    void forget_entries(const std::vector<std::string>& nodes) const;
+    void age_entries(const std::vector<std::string>& nodes) const;
     base::Status supervise(const std::vector<std::string>& requests);
     base::Status supervise_for_now(const std::vector<std::string>& requests);
     base::Status release();
