@@ -35,7 +35,7 @@ struct Role {
 };
 
 // Meshes of a gateway and a few more; the second one is closed. Most are small, so that runs are fast. Where they are
-// large, more depends on the order of tables: those seeds run twice (workload_search.hpp).
+// large, more depends on the order of tables: half of those run twice (workload_search.hpp).
 std::vector<Role> roles_of(std::uint64_t seed) {
     base::Rng rng(seed ^ 0x726f6c6573ULL);
     const std::size_t meshes = rng.chance(0.3) ? 3 : 2;

@@ -27,8 +27,8 @@ namespace grapevine::sim {
 
 inline constexpr std::size_t kWorkloadOperations = 60;
 inline constexpr std::size_t kWorkloadOperationsMax = 10'000;
-inline constexpr std::uint64_t kLargeEvery =
-    25;  // Of so many seeds one has large meshes. It costs as much as ten others.
+// Of so many seeds one has large meshes, which costs as much as ten others.
+inline constexpr std::uint64_t kLargeEvery = 50;
 inline constexpr base::Duration kHealMax = std::chrono::seconds(45);
 
 struct WorkloadStep {

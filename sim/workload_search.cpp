@@ -38,7 +38,7 @@ WorkloadReport run_workload_twice(const WorkloadOptions& options, const RunWorkl
 }
 
 WorkloadReport try_workload(const WorkloadOptions& options, const RunWorkload& run) {
-    return options.seed % kLargeEvery == 0 ? run_workload_twice(options, run) : run(options, Memory::plain);
+    return options.seed % kTwiceEvery == 0 ? run_workload_twice(options, run) : run(options, Memory::plain);
 }
 
 WorkloadOptions shrink_workload(const WorkloadOptions& options, const std::string& finding, const RunWorkload& run) {

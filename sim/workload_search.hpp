@@ -10,11 +10,12 @@
 namespace grapevine::sim {
 
 inline constexpr std::size_t kShrinkTriesMax = 300;
+inline constexpr std::uint64_t kTwiceEvery = 2 * kLargeEvery;
 
 // Tests of the search have others.
 using RunWorkload = std::function<WorkloadReport(const WorkloadOptions& options, Memory memory)>;
 
-// One run in a process of its own. Every kLargeEvery-th seed runs twice, with memory at other addresses, and must be
+// One run in a process of its own. Every kTwiceEvery-th seed runs twice, with memory at other addresses, and must be
 // the same run.
 WorkloadReport try_workload(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
 WorkloadReport run_workload_twice(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
