@@ -82,6 +82,9 @@ telemetry::Allowances Stack::Impl::allowances() const {
 
 void Stack::Impl::check_leaks(base::TimePoint now) {
     if (!leak_limits_.due(now)) return;
+    // The process was stopped: what has grown old meanwhile ends with the next on_deadline().
+    const auto overdue = base::earliest(node_.next_deadline(), endpoint_.next_deadline());
+    if (overdue && *overdue + kLate < now) return;
     telemetry::Census census;
     telemetry::add(census, ledger_);
     std::vector<telemetry::LimitChange> changes;
