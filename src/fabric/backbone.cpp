@@ -172,8 +172,8 @@ void Backbone::refuse(const base::EndpointId& from, Refusal refusal, Effects& ou
 
 // Rule 3.
 void Backbone::remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out) {
-    const base::ByteView words = table_.last_words(neighbor);
-    if (reminders_.take(config_.reminders, now)) out.emplace_back(Remind{neighbor, {words.begin(), words.end()}});
+    const base::ByteView words = table_.take_reminder(neighbor, now);
+    if (!words.empty()) out.emplace_back(Remind{neighbor, {words.begin(), words.end()}});
 }
 
 void Backbone::emit_due(base::TimePoint now, Effects& out) {

@@ -91,7 +91,6 @@ private:
     void tell_gone(const std::string& mesh, GoneCause cause, Effects& out);
 
     BackboneConfig config_;
-    base::TokenBucket reminders_;
     base::EndpointId self_;
     Counters counters_;
     Announcer announcer_;

@@ -124,7 +124,7 @@ TEST(Backbone, ANeighborWhoseClockWentBackIsRemindedOfItsLastWords) {
         gateway.hear(behind, at(200s));
         reminders += pick<Remind>(gateway.out).size();
     }
-    EXPECT_EQ(reminders, 4U) << "also by its grave, and not without end";
+    EXPECT_EQ(reminders, 8U) << "also by its grave, and not without end";
 }
 
 TEST(Backbone, AKeySpeaksForOneMesh) {

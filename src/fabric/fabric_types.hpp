@@ -99,7 +99,6 @@ struct BackboneConfig {
     std::size_t speakers_max = 6;  // Of a mesh: both sides of a split one.
     std::size_t graves_max = 4096;
     base::RateLimit summaries_per_signer{1, 8};
-    base::RateLimit reminders{1, 4};         // All together.
     base::RateLimit new_speakers{50, 2048};  // All together; the burst is a whole fabric that greets a newcomer.
 
     base::VerificationMemo* verified = nullptr;  // Shared, outlives the backbone; null: every signature is verified.

@@ -67,10 +67,14 @@ bool MeshTable::is_vouched(const base::EndpointId& signer, std::string_view mesh
     });
 }
 
-base::ByteView MeshTable::last_words(const base::EndpointId& signer) const {
-    if (const Speaker* known = find(signer)) return known->envelope;
+base::ByteView MeshTable::take_reminder(const base::EndpointId& signer, base::TimePoint now) {
+    const auto take = [&](auto& known) {
+        return known.bucket.take(config_.summaries_per_signer, now) ? base::ByteView(known.envelope) : base::ByteView{};
+    };
+    if (const auto mesh = mesh_of_.find(signer); mesh != mesh_of_.end())
+        return take(meshes_.at(mesh->second).speakers.at(signer));
     const auto grave = graves_.find(signer);
-    return grave == graves_.end() ? base::ByteView{} : base::ByteView(grave->second.envelope);
+    return grave == graves_.end() ? base::ByteView{} : take(grave->second);
 }
 
 Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {

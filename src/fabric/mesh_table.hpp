@@ -83,8 +83,9 @@ public:
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
     // The summary was screened and is admitted.
     Placed put(const wire::SignedSummary& heard, base::TimePoint now);
-    // The envelope of the newest summary of a speaker, also of one that was removed. Empty if there is none.
-    [[nodiscard]] base::ByteView last_words(const base::EndpointId& signer) const;
+    // The envelope of the newest summary of a speaker, also of one that was removed. It counts against
+    // summaries_per_signer. Empty if that is used up, or if there is none.
+    [[nodiscard]] base::ByteView take_reminder(const base::EndpointId& signer, base::TimePoint now);
     // Removes what is stale.
     Expired expire(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
