@@ -165,7 +165,7 @@ void Runtime::Impl::turn(Callback&& callback) {
 template <typename Callback>
 void Runtime::Impl::run_at_once(Callback&& callback) {
     now_ = read_clock();
-    end_guard_turn_begins();
+    if (signals_) end_guard_turn_begins();  // Another loop of the process says nothing of the one that must end it.
     if (lag_.begin_turn(now_, armed_)) log_.write(LogLevel::warn, "io.loop", "%s", lag_.describe_pause().c_str());
     in_turn_ = true;
     callback();
@@ -173,7 +173,7 @@ void Runtime::Impl::run_at_once(Callback&& callback) {
     in_turn_ = false;
     arm();
     lag_.end_turn(read_clock());
-    end_guard_turn_ends();
+    if (signals_) end_guard_turn_ends();
 }
 
 // Work that deferred work defers runs in the same turn; what runs is bounded by what was there when a round began.

@@ -9,6 +9,7 @@
 #include "apps/grapevine/shared/node_view.hpp"
 #include "console/world/mesh_watcher.hpp"
 #include "io/control/node_registry.hpp"
+#include "io/telemetry/process_ledger.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -126,6 +127,7 @@ private:
     std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
     mutable Loop loop_;
     std::unique_ptr<Node> node_;
+    io::ProcessLife thread_life_{telemetry::Kind::thread};
     std::thread thread_;
 };
 
