@@ -22,13 +22,22 @@ def up_options(name):
     return ('--no-console', '--relays') if name.startswith('relay-') else ('--no-console',)
 
 
+def trial(demo, name, seed, control):
+    """Clients do not return to a relay that has failed. A seed that chooses one without clients is replaced."""
+    for choice in range(seed, seed + 16_000, 1000):
+        printed = demo.json_lines('chaos', 'run', name, '--seed', choice, *(['--control'] if control else []))
+        result = printed[0] if printed else {'verdict': 'error', 'why': 'the command printed no result'}
+        if result['verdict'] != 'skipped':
+            break
+    return result
+
+
 def work(options, words, jobs, log):
     """Does trials on one cluster until none is left."""
     with Demo(options.bin_dir, *words) as demo:
         for job in iter(jobs.get, None):
             name, seed, control = job
-            printed = demo.json_lines('chaos', 'run', name, '--seed', seed, *(['--control'] if control else []))
-            result = printed[0] if printed else {'verdict': 'error', 'why': 'the command printed no result'}
+            result = trial(demo, name, seed, control)
             log.write(json.dumps({'job': job, **result}) + '\n')
             if result['verdict'] != 'passed':
                 print(f'{job}: {result["verdict"]}: {result["why"]}', file=sys.stderr, flush=True)

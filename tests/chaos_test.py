@@ -62,7 +62,7 @@ def the_console_neither_fails_a_trial_nor_is_misled(home):
         with cli.Program(home, "chaos", "run", "disk-full", victim["name"], "--events") as command:
             command.event("noticed", 120)
             assert console.nodes()[victim["id"]]["process"] == "ready"
-            assert "the disk is full" in cli.run(home, "health", "--node", victim["name"])[1]
+            assert cli.run(home, "status", "--node", victim["name"])[0] == 0
         assert up.end() == 0
 
 

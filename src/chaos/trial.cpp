@@ -319,8 +319,6 @@ void Trial::heal(Revert& revert) {
     if (wrong.empty()) {
         result_.healed_after = cluster_.now() - reverted;
         observer_.on_healed(*result_.healed_after);
-    } else if (!hindrance.empty()) {
-        judge(Verdict::not_healed, "the fault could not be ended: " + hindrance);
     } else if (std::string crash = crashed_since(cluster_, nodes_, faults_); !crash.empty()) {
         is_judged_ = false;  // This explains whatever else was found.
         judge(Verdict::not_healed, std::move(crash));
@@ -328,6 +326,8 @@ void Trial::heal(Revert& revert) {
         judge(Verdict::not_healed, wrong);
     }
     const std::vector<Node> nodes = cluster_.nodes();
+    if (!wrong.empty() && !hindrance.empty() && result_.why != hindrance && !running(nodes).empty())
+        result_.why += "; the fault could not be ended in time: " + hindrance;
     if (!is_judged_) check_losses(ask_all(cluster_, nodes));
     result_.running_after = running(nodes);
     judge(Verdict::passed, "");
