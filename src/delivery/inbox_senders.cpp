@@ -67,7 +67,10 @@ void Inbox::check_idle(base::TimePoint now, InboxEffects& out) {
     idle_check_at_.reset();
     for (auto& [peer, session] : sessions_) {
         if (!session.active) continue;
-        const base::TimePoint idle_at = session.last_message + config_.idle_after;
+        base::TimePoint idle_at = session.last_message + config_.idle_after;
+        // What is still open could fill the small window. Then its sender could send nothing, and never get more.
+        const Sender* sender = find_sender(peer, session.incarnation);
+        if (idle_at <= now && sender != nullptr && sender->open_messages > 0) idle_at = now + config_.idle_after;
         if (idle_at <= now)
             session.active = false;
         else

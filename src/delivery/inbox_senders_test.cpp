@@ -126,6 +126,15 @@ TEST_F(NarrowInboxTest, WindowsShareWhatIsTaken) {
     EXPECT_FALSE(inbox.next_deadline()) << "nobody wakes an idle inbox";
 }
 
+TEST_F(NarrowInboxTest, WhoWaitsForSlowHandlersKeepsItsWindow) {
+    deliver(frame(1, "echo", 60'000));
+    inbox.on_deadline(at(10s), out);
+    EXPECT_EQ(inbox.granted(kS), (wire::Window{16, 4 * 65536}));
+    answer(1, "reply", 15s);
+    inbox.on_deadline(at(20s), out);
+    EXPECT_EQ(inbox.granted(kS), (wire::Window{2, 65536}));
+}
+
 TEST_F(NarrowInboxTest, ASessionTooManyGetsNoWindowUntilOneIsFree) {
     for (std::uint8_t i = 2; i <= 4; ++i)
         up(id_of(i));
