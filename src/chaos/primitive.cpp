@@ -128,7 +128,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      {kOffset},
      Observers::others,
      Evidence::clock,
-     {15s, "pings tell the clock of traces, which follows the system's with the next export"},
+     {15s, "pings tell the clock of traces, which follows the system's with the node's next turn"},
      {15s, "it follows back as fast"}},
     {Primitive::nat_shift,
      "nat-shift",

@@ -45,15 +45,14 @@ void NodeTelemetry::start_export(telemetry::Resource resource, Exporter::Collect
     for (const auto& [key, value] : config_.resource)
         set(resource, key, value);
     if (!config_.service_name.empty()) set(resource, "service.name", config_.service_name);
-    exporter_ = std::make_unique<Exporter>(runtime_, config_, std::move(resource), recorder_,
-                                           [this, collect = std::move(collect)] {
-                                               clock_.realign(runtime_.wall_skew());
-                                               return collect();
-                                           });
+    exporter_ = std::make_unique<Exporter>(runtime_, config_, std::move(resource), recorder_, std::move(collect));
 }
 
+// The clock follows the system's here, and not with an export: that may be late, or switched off.
 void NodeTelemetry::poke() {
-    if (exporter_) exporter_->poke();
+    if (!exporter_) return;
+    clock_.realign(runtime_.wall_skew());
+    exporter_->poke();
 }
 
 void NodeTelemetry::stop(base::Duration limit, std::function<void()> done) {
