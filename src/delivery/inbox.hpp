@@ -20,9 +20,10 @@
 //     after a later one of its lane. It is handed over when the one before it has its outcome. The last one of a lane
 //     is remembered for lane_retention after its deadline, because a frame may be on its way for as long as a session
 //     without packets lives.
-//  7. Windows. Each of at most sessions_max sessions is granted a little at once; those that sent something lately
-//     share what the others leave, in powers of two, so that few changes are worth saying. The grants of all together
-//     never exceed what is taken. A sender that runs ahead of a smaller window is told `busy`.
+//  7. Windows. Each of at most sessions_max sessions is granted a little at once; those that sent something lately,
+//     or still wait for an outcome, share what the others leave, in powers of two, so that few changes are worth
+//     saying. The grants of all together never exceed what is taken. A sender that runs ahead of a smaller window is
+//     told `busy`.
 //  8. A session that is up again, or in another life of the peer, replaces the one before: frames of that one are not
 //     handed in any more. Outcomes are said only to the life that sent the message; if it has no session, it asks
 //     again.

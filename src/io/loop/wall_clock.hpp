@@ -2,7 +2,7 @@
 
 // The wall clock as spans and log records see it: read once from the system, then advanced by the monotonic clock, so
 // that a step of the system's clock cannot make a span end before it began. realign() takes over what the system's
-// clock has gained or lost meanwhile; the exporter calls it between two batches.
+// clock has gained or lost meanwhile; a node calls it at the end of each turn.
 //
 // An offset may be added for tests: the node then believes, consistently, that it is so much later or earlier.
 
