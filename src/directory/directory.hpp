@@ -9,7 +9,8 @@
 //  3. An entry not refreshed within the staleness window is removed (stale). One learned by sync has two thirds of the
 //     window.
 //  4. A leaving digest removes the entry at once. Each removal leaves a tombstone for twice the window, so that old
-//     digests on their way do not bring the entry back; a newer digest does.
+//     digests on their way do not bring the entry back; a newer digest does. So does any digest of another life, once
+//     the buried one was not heard for a window: its author restarted with its clock behind, and nobody told it.
 //  5. This node's first sequence is the wall time of its start, so that a restart is newer than the life before.
 //  6. Hearing its own signature on a sequence not below its own (a restart with a clock behind), this node jumps above
 //     it and speaks at once. If that goes on, another node has its key (twin.hpp).

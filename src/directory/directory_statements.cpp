@@ -156,7 +156,8 @@ std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const w
         return std::nullopt;
     }
     if (const Tombstone* grave = table_.tombstone(glance.signer); grave != nullptr && grave->until > now) {
-        if (glance.sequence <= grave->sequence) return Refusal::after_removal;
+        const bool is_back = glance.started_unix_ms != grave->started_unix_ms && now >= grave->other_lives_from;
+        if (glance.sequence <= grave->sequence && !is_back) return Refusal::after_removal;
         if (grave->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
     }
     if (table_.full() && !table_.displaceable(now)) return Refusal::directory_full;
@@ -259,6 +260,8 @@ void Directory::accept_leaving(const wire::Statement& statement, Source source, 
     if (table_.find(statement.signer) != nullptr) remove(statement.signer, RemovalCause::left, {}, now, out);
     witness(statement.signer, statement.envelope, now);
     Tombstone grave{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
+    grave.started_unix_ms = digest.started_unix_ms;
+    grave.other_lives_from = now + config_.staleness;
     if (const Tombstone* earlier = table_.tombstone(statement.signer)) {
         grave.digests = earlier->digests;
         grave.accusations = earlier->accusations;

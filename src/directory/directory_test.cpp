@@ -157,6 +157,20 @@ TEST(Directory, LeavingRemovesAtOnceAndATombstoneStopsOldDigests) {
     EXPECT_EQ(node.directory.counters().returned, 1U);
 }
 
+TEST(Directory, ATombstoneLetsALifeWithItsClockBehindInOnceEarlierLivesAreStale) {
+    Node node;
+    node.start();
+    wire::Digest restarted = digest(3);
+    restarted.started_unix_ms = 2;
+    const Bytes of_other_life = wire::sign(key(1), restarted).envelope;
+    node.hear(signed_leaving(1, 1200), at(0s));
+    node.hear(of_other_life, at(29s));
+    node.hear(signed_digest(1, 1100), at(30s));
+    EXPECT_EQ(node.refused(Refusal::after_removal), 2U);
+    node.hear(of_other_life, at(30s));
+    EXPECT_EQ(node.out, (Effects{EntryAdded{id(1), Source::gossip}}));
+}
+
 TEST(Directory, LeavingBeforeItWasKnownLeavesATombstoneThatEnds) {
     Node node;
     node.start();

@@ -63,7 +63,9 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
                        {},
                        now + config_.staleness * 2,
                        entry.digests,
-                       entry.accusations});
+                       entry.accusations,
+                       entry.digest.started_unix_ms,
+                       entry.heard_at + config_.staleness});
     return entry;
 }
 

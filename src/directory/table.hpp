@@ -47,6 +47,8 @@ struct Tombstone {
     base::TimePoint until;
     base::TokenBucket digests;  // Removal does not refill them.
     base::TokenBucket accusations;
+    std::uint64_t started_unix_ms = 0;   // Of the life that is buried.
+    base::TimePoint other_lives_from{};  // By then, what its earlier lives said is stale everywhere.
     telemetry::Life life{};
 };
 

@@ -276,6 +276,15 @@ void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
     }
 }
 
+std::size_t MeshSessions::peers_in_touch(base::TimePoint since) const {
+    std::set<base::EndpointId> peers;
+    for (const auto& [connection, session] : sessions_) {
+        const bool is_invited = session.greeted || session.origin == quic::Origin::outgoing;
+        if (is_invited && (!session.is_idle() || session.idle_since > since)) peers.insert(session.peer);
+    }
+    return peers.size();
+}
+
 std::vector<quic::ConnectionRef> MeshSessions::idle_sessions(base::TimePoint now) const {
     std::vector<quic::ConnectionRef> idle;
     for (const auto& [connection, session] : sessions_)

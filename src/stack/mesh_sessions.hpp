@@ -96,6 +96,8 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return sessions_.contains(connection); }
+    // That were dialled or have greeted, and have a session that was not idle since `since` or before.
+    [[nodiscard]] std::size_t peers_in_touch(base::TimePoint since) const;
     [[nodiscard]] const SessionCounters& counters() const { return counters_; }
 
 private:

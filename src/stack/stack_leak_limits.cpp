@@ -46,7 +46,6 @@ void allow_mesh(telemetry::Allowances& out, std::uint64_t members, const Watched
     out.set(Kind::suspicion, bounds.suspicions_max * (1 + watched.meshes), kSuspicionAge);
     out.set(Kind::remembered_peer, 2 * paths::RememberedConfig{}.peers_max);  // Members, and gateways.
     out.set(Kind::sync_session, node::kSyncsMax, kSyncAge);
-    out.set(Kind::mesh_session, 2 * members + kUninvitedMax);
 }
 
 }  // namespace
@@ -72,6 +71,8 @@ telemetry::Allowances Stack::Impl::allowances() const {
     out.set(Kind::send_queue, links_.peers());
     out.set(Kind::gossip_link, links_.links_to([this](const base::EndpointId& peer) { return node_.wants(peer); }) +
                                    links_.retiring() + kUninvitedMax);
+    // Not by members: visitors of other meshes have sessions too, and so have members that were just taken for dead.
+    if (sessions_) out.set(Kind::mesh_session, 2 * sessions_->peers_in_touch(now_ - kMeshIdle - kLate) + kUninvitedMax);
     out.set(Kind::app_connection, app_.size());
     out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, kMeshStreamMax + kLate);
     out.set(Kind::byte_stream, byte_streams_.streams() + local_streams_.live() + payload_streams_.streams());

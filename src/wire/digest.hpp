@@ -72,7 +72,7 @@ struct Digest {
     std::string type;
     Sequence sequence;
     Presence presence = Presence::present;
-    std::uint64_t started_unix_ms = 0;        // For display only.
+    std::uint64_t started_unix_ms = 0;        // Tells lives apart, and is shown.
     std::vector<TransportAddr> addrs;         // At most kDigestAddrsMax.
     std::vector<base::EndpointId> neighbors;  // Active view, at most kDigestNeighborsMax.
     std::uint64_t messages_sent = 0;

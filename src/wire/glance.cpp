@@ -29,6 +29,8 @@ std::optional<Glance> glance(base::ByteView envelope) {
     if (kind == kDigestKind) {
         body.bytes("type", kNameMax);
         result.sequence = Sequence{body.u64("sequence")};
+        body.discriminant_or("presence", 2, 0);
+        result.started_unix_ms = body.u64("start time");
     } else {
         read_accused(body, result);
     }

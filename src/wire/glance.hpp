@@ -18,6 +18,7 @@ struct Glance {
     Sequence sequence;                        // Of the signer in a digest, of the accused in an accusation.
     std::optional<base::EndpointId> accused;  // Absent in a digest.
     AccusationPhase phase = wire::AccusationPhase::suspected;
+    std::uint64_t started_unix_ms = 0;  // Of a digest.
 };
 
 // Nothing when the bytes have not the form of wire/digest.hpp, version 1; open_statement then says what is wrong.
