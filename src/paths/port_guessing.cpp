@@ -129,7 +129,7 @@ void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes
     std::erase_if(begun_, [&](base::TimePoint begun) { return now - begun >= kHour; });
     begun_.push_back(now);
     peer.last = GuessRow{*peer.seen, GuessState::running, now, 0};
-    running_.emplace();
+    running_ = Attempt{};
     running_->peer = id;
     running_->target = *peer.seen;
     running_->from_side_ports = ports_of(own) == wire::OuterPorts::random;
