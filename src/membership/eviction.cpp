@@ -25,6 +25,12 @@ std::vector<std::size_t> of_largest_network(std::span<const Tenure> neighbors, c
     return found;
 }
 
+// Rule 5.
+bool is_anchor(std::span<const Tenure> neighbors, const Tenure& one, base::TimePoint now) {
+    const auto older = std::ranges::count_if(neighbors, [&](const Tenure& other) { return other.since < one.since; });
+    return now - one.since >= kAnchorAfter && static_cast<std::size_t>(older) < kAnchors;
+}
+
 }  // namespace
 
 std::optional<std::size_t> EvictionPolicy::choose(std::span<const Tenure> neighbors, std::size_t size_max,
@@ -32,18 +38,22 @@ std::optional<std::size_t> EvictionPolicy::choose(std::span<const Tenure> neighb
                                                   base::Rng& rng) {
     on_demand(newcomers_network, now);
     const auto is_protected = [&](std::size_t i) { return now - neighbors[i].since >= kProtectedAfter; };
+    if (const auto flooder = flooded_by(now); flooder && *flooder != newcomers_network) {  // Rule 3.
+        const auto found = std::ranges::find(neighbors, *flooder, &Tenure::network);
+        if (found != neighbors.end()) return static_cast<std::size_t>(found - neighbors.begin());
+    }
     std::vector<std::size_t> candidates = of_largest_network(neighbors, newcomers_network);
     const std::size_t drawn = candidates[rng.index(candidates.size())];
     const base::SocketAddr& network = neighbors[drawn].network;
     if (network != newcomers_network) {
-        if (network == flooded_by(now)) return drawn;
         if (is_protected(drawn) || is_flooded(now)) {  // Rule 4.
             for (std::size_t i = 0; i < neighbors.size(); ++i)
                 if (neighbors[i].network != network && !is_protected(i)) return i;
             if (neighbors.size() < size_max) return std::nullopt;
         }
     }
-    if (!is_protected(drawn) || may_evict_protected(now)) return drawn;
+    const bool stays = network != newcomers_network && is_anchor(neighbors, neighbors[drawn], now);
+    if (!is_protected(drawn) || (!stays && may_evict_protected(now))) return drawn;
     std::erase_if(candidates, is_protected);
     if (!candidates.empty()) return candidates[rng.index(candidates.size())];
     const auto youth = [&](const Tenure& one) {

@@ -9,9 +9,12 @@
 //  2. Neighbours that have lasted kProtectedAfter are evicted at a low rate only. Beyond it a younger one goes, and if
 //     there is none, the youngest. So many networks together need minutes instead of seconds.
 //  3. A node that has to evict more often than kUsualEvictions is *flooded*. Meanwhile it evicts no lasting neighbour
-//     but the youngest, and those of a network from which most newcomers come.
+//     but the youngest, and those of a network from which most newcomers come. These go first for anybody else.
 //  4. Before a neighbour goes for a newcomer of another network, if it is a lasting one or there is a flood, a recent
 //     newcomer of another network goes. If there is none, the view grows as far as it may. So a flood costs no link.
+//  5. The kAnchors oldest neighbours, once they have lasted kAnchorAfter, never go for a newcomer of another network:
+//     the youngest goes instead. So many networks together cannot take the links that were there before them.
+//     After the anchors of Bitcoin Core (Heilman, Kendler, Zohar, Goldberg, USENIX Security 2015, section 7).
 
 #include <chrono>
 #include <cstddef>
@@ -28,6 +31,8 @@ namespace grapevine::membership {
 // All our own choice.
 inline constexpr base::Duration kProtectedAfter = std::chrono::seconds(5);
 inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);  // After two at once.
+inline constexpr std::size_t kAnchors = 4;
+inline constexpr base::Duration kAnchorAfter = std::chrono::seconds(30);
 inline constexpr base::RateLimit kUsualEvictions{1, 8};
 inline constexpr base::Duration kFloodRemembered = std::chrono::seconds(10);
 

@@ -32,14 +32,27 @@ protected:
 TEST_F(Eclipse, OneNetworkGetsNoMoreThanHalfOfThePlacesHoweverPatientItIs) {
     begin(Networks::one);
     attack(1min, 200);
-    EXPECT_EQ(honest(), 4);
+    EXPECT_GE(honest(), 4);
     EXPECT_EQ(view_->active().size(), 7U);
+}
+
+TEST_F(Eclipse, ManyNetworksLeaveTheOldestNeighborsInPlaceHoweverPatientTheyAre) {
+    begin(Networks::many);
+    attack(1min, 200);
+    EXPECT_GE(honest(), static_cast<std::ptrdiff_t>(kAnchors));
 }
 
 TEST_F(Eclipse, AFloodFromOneNetworkCostsNoLink) {
     begin(Networks::one);
     attack(10ms, 500);
     EXPECT_EQ(honest(), 5);
+}
+
+TEST_F(Eclipse, DuringAFloodAnHonestNewcomerCostsNoHonestLink) {
+    begin(Networks::one);
+    attack(10ms, 100);
+    receive(6, wire::Join{kNoAddress}, now_);
+    EXPECT_EQ(honest(), 6);
 }
 
 TEST_F(Eclipse, WalksOfNobodyDoNotKeepAJoinFromBeingAnswered) {
