@@ -71,23 +71,55 @@ void Publications::on_announcement(const base::EndpointId& sender, const Announc
         ++counters_.refused_announcements;
         return;
     }
-    if (!remember(what, now)) {
+    // A flood may have pushed one out of the memory that is still wanted.
+    if (!remember(what, now) || wanted_.contains(what)) {
         ++counters_.repeated;
         if (const auto wanted = wanted_.find(what); wanted != wanted_.end()) add_provider(wanted->second, sender);
         return;
     }
     ++counters_.announced;
-    const auto of_author = of_author_.find(what.author);
-    const bool author_full = of_author != of_author_.end() && of_author->second >= config_.author_max;
-    if (wanted_.size() >= config_.wanted_max || author_full) return miss(what, MissCause::busy, out);
+    if (!make_room_for(what.author, out)) return miss(what, MissCause::busy, out);
     Wanted& wanted = wanted_[what];
     wanted.providers.push_back({what.author});
     add_provider(wanted, sender);
     wanted.deadline = now + config_.fetch_max;
     deadlines_.emplace(wanted.deadline, what);
-    ++of_author_[what.author];
-    waiting_.push_back(what);
+    Author& author = authors_[what.author];
+    author.is_proven = proven_.contains(what.author);
+    ++author.wanted;
+    author.waiting.push_back(what);
     start_waiting(out);
+}
+
+bool Publications::make_room_for(const base::EndpointId& author, PublicationEffects& out) {
+    const auto known = authors_.find(author);
+    const std::size_t has = known == authors_.end() ? 0 : known->second.wanted;
+    if (has >= config_.author_max) return false;
+    if (wanted_.size() < config_.wanted_max) return true;
+    const auto last = std::ranges::max_element(authors_, {}, [](const auto& entry) { return entry.second.rank(); });
+    if (last->second.rank() <= std::pair{!proven_.contains(author), has + 1}) return false;
+    const Announcement oldest = wanted_.lower_bound(Announcement{last->first, 0, {}, 0})->first;
+    miss(oldest, MissCause::busy, out);
+    forget(oldest);
+    return true;
+}
+
+Publications::Author* Publications::next_author() {
+    if (under_way_ >= 2 * config_.fetches_at_once) return nullptr;
+    Author* next = nullptr;
+    for (auto& [id, author] : authors_) {
+        const bool has_place = under_way_ < config_.fetches_at_once || (author.is_proven && author.under_way == 0);
+        if (has_place && !author.waiting.empty() && (next == nullptr || author.rank() < next->rank())) next = &author;
+    }
+    return next;
+}
+
+void Publications::set_proven(const base::EndpointId& author, bool is_proven) {
+    if (std::exchange(authors_.at(author).is_proven, is_proven) == is_proven) return;
+    proven_.erase(author);
+    if (!is_proven) return;
+    if (proven_.size() >= config_.wanted_max) proven_.erase(*proven_.pick(rng_));
+    proven_.insert(author);
 }
 
 void Publications::add_provider(Wanted& wanted, const base::EndpointId& sender) {
@@ -100,12 +132,12 @@ void Publications::add_provider(Wanted& wanted, const base::EndpointId& sender) 
 }
 
 void Publications::start_waiting(PublicationEffects& out) {
-    while (under_way_ < config_.fetches_at_once && !waiting_.empty()) {
-        const Announcement what = waiting_.front();
-        waiting_.pop_front();
+    while (Author* author = next_author()) {
+        const Announcement what = author->waiting.front();
+        author->waiting.pop_front();
         const auto found = wanted_.find(what);
-        if (found == wanted_.end() || found->second.fetch || found->second.retry_at) continue;
         ++under_way_;
+        ++author->under_way;
         idle_bytes_ -= found->second.content.size();
         found->second.next = *choose(found->second, 0);
         found->second.round = 1;
@@ -186,6 +218,7 @@ void Publications::next_provider(const Announcement& what, Wanted& wanted, base:
     if (wanted.strict) discard(wanted);
     const auto next = choose(wanted, wanted.next + 1);
     if (!next) {
+        set_proven(what.author, false);
         miss(what, MissCause::lied, out);
         forget(what);
     } else if (wanted.round < wanted.providers.size()) {
@@ -199,7 +232,8 @@ void Publications::next_provider(const Announcement& what, Wanted& wanted, base:
 }
 
 void Publications::pause(const Announcement& what, Wanted& wanted, base::TimePoint now) {
-    stop_fetch(wanted);
+    stop_fetch(what, wanted);
+    set_proven(what.author, false);
     if (idle_bytes_ + wanted.content.size() > config_.paused_bytes_max) discard(wanted);
     idle_bytes_ += wanted.content.size();
     base::Duration nominal = config_.pause_first;
@@ -216,11 +250,12 @@ void Publications::end_pause(const Announcement& what, Wanted& wanted) {
     wanted.retry_at.reset();
 }
 
-void Publications::stop_fetch(Wanted& wanted) {
+void Publications::stop_fetch(const Announcement& what, Wanted& wanted) {
     if (!wanted.fetch) return;
     asked_.erase(*wanted.fetch);
     wanted.fetch.reset();
     --under_way_;
+    --authors_.at(what.author).under_way;
 }
 
 void Publications::miss(const Announcement& what, MissCause cause, PublicationEffects& out) {
@@ -230,6 +265,7 @@ void Publications::miss(const Announcement& what, MissCause cause, PublicationEf
 
 void Publications::finish(const Announcement& what, Wanted& wanted, base::TimePoint now, PublicationEffects& out) {
     ++counters_.fetched;
+    set_proven(what.author, true);
     base::Bytes content = std::move(wanted.content);
     if (make_room(content.size())) store(what.hash, content, Owner::others, now);
     out.emplace_back(Published{what, std::move(content)});
@@ -240,11 +276,12 @@ void Publications::finish(const Announcement& what, Wanted& wanted, base::TimePo
 void Publications::forget(const Announcement& what) {
     const auto found = wanted_.find(what);
     if (!found->second.fetch) idle_bytes_ -= found->second.content.size();
-    stop_fetch(found->second);
+    const auto author = authors_.find(what.author);
+    if (!found->second.fetch) std::erase(author->second.waiting, what);
+    stop_fetch(what, found->second);
     deadlines_.erase({found->second.deadline, what});
     end_pause(what, found->second);
-    const auto of_author = of_author_.find(what.author);
-    if (--of_author->second == 0) of_author_.erase(of_author);
+    if (--author->second.wanted == 0) authors_.erase(author);
     wanted_.erase(found);
 }
 
@@ -345,7 +382,7 @@ void Publications::on_deadline(base::TimePoint now, PublicationEffects& out) {
     while (!retries_.empty() && retries_.begin()->first <= now) {
         const Announcement what = retries_.begin()->second;
         end_pause(what, wanted_.at(what));
-        waiting_.push_back(what);
+        authors_.at(what.author).waiting.push_back(what);
     }
     start_waiting(out);
     if (room_wanted_ && has_room_again()) {

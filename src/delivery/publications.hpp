@@ -20,6 +20,10 @@
 //     and keeps what it has, while paused_bytes_max allows.
 //  4. Content is kept to be given to others for `kept`: own content for sure, fetched content while there is room.
 //  5. At most fetches_at_once are under way, and wanted_max wait, of one author author_max; what is more is Missed.
+//     Keys are free, and so is an announcement of content that never comes. So an author is *proven* while the last
+//     round of questions for something of it succeeded. Proven authors go first, then those of which the fewest are
+//     wanted; the last in this order makes room. A proven author of which nothing is under way does not wait for
+//     others, up to twice fetches_at_once.
 //     An announcement costs nobody more than its size, which is bounded, and what an author says of others is the
 //     business of whoever checks the announcement's signature.
 //  6. An author sees how many fetched from itself: less than all, since others give it on. It may publish as fast as
@@ -42,6 +46,7 @@
 #include <tl/expected.hpp>
 
 #include "base/blake3.hpp"
+#include "base/bounded.hpp"
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/rng.hpp"
@@ -103,6 +108,13 @@ private:
         std::uint32_t pauses = 0;
         base::TimePoint deadline;
     };
+    struct Author {  // Of something that is wanted.
+        bool is_proven = false;
+        std::size_t wanted = 0, under_way = 0;
+        std::deque<Announcement> waiting;  // Not under way and in no pause.
+        // Rule 5: the smaller one goes first.
+        [[nodiscard]] std::pair<bool, std::size_t> rank() const { return {!is_proven, wanted}; }
+    };
     struct Stored {
         base::Bytes content;
         base::TimePoint until;
@@ -114,7 +126,10 @@ private:
     [[nodiscard]] std::optional<PublishRefusal> refusal_of(base::ByteView content, const base::Blake3Hash& hash,
                                                            Audience audience);
     [[nodiscard]] bool has_room_again() const;
+    [[nodiscard]] bool make_room_for(const base::EndpointId& author, PublicationEffects& out);
+    [[nodiscard]] Author* next_author();
     void start_waiting(PublicationEffects& out);
+    void set_proven(const base::EndpointId& author, bool is_proven);
     void add_provider(Wanted& wanted, const base::EndpointId& sender);
     void ask_next(const Announcement& what, Wanted& wanted, PublicationEffects& out);
     // Goes on with the next provider, with or without what has come so far.
@@ -123,7 +138,7 @@ private:
     void pause(const Announcement& what, Wanted& wanted, base::TimePoint now);
     [[nodiscard]] static std::optional<std::size_t> choose(const Wanted& wanted, std::size_t from);
     void end_pause(const Announcement& what, Wanted& wanted);
-    void stop_fetch(Wanted& wanted);
+    void stop_fetch(const Announcement& what, Wanted& wanted);
     void miss(const Announcement& what, MissCause cause, PublicationEffects& out);
     void finish(const Announcement& what, Wanted& wanted, base::TimePoint now, PublicationEffects& out);
     void forget(const Announcement& what);
@@ -140,8 +155,8 @@ private:
     std::uint64_t numbers_ = 0;
     std::uint64_t fetches_ = 0;
     std::map<Announcement, Wanted> wanted_;
-    std::map<base::EndpointId, std::size_t> of_author_;
-    std::deque<Announcement> waiting_;  // Not under way and in no pause; may hold some that have ended.
+    std::map<base::EndpointId, Author> authors_;
+    base::IndexedSet<base::EndpointId> proven_;  // At most wanted_max; a random one makes room.
     std::map<FetchId, Announcement> asked_;
     std::size_t under_way_ = 0;
     std::size_t idle_bytes_ = 0;  // Of fetches that are not under way.

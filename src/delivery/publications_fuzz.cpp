@@ -151,7 +151,8 @@ private:
 
     void check() {
         const PublicationsConfig limits = narrow();
-        GRAPEVINE_ASSERT(box_.wanted() <= limits.wanted_max && box_.under_way() <= limits.fetches_at_once, "bounds");
+        GRAPEVINE_ASSERT(box_.wanted() <= limits.wanted_max && box_.under_way() <= 2 * limits.fetches_at_once,
+                         "bounds");
         GRAPEVINE_ASSERT(box_.idle_bytes() <= limits.paused_bytes_max, "what waits");
         GRAPEVINE_ASSERT(box_.stored_bytes() <= limits.store_bytes_max, "the store");
         GRAPEVINE_ASSERT(open_.size() == box_.wanted(), "what is open is wanted");

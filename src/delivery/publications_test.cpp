@@ -224,6 +224,31 @@ TEST_F(NarrowPublications, AFloodIsBoundedAndEachEndIsTold) {
     EXPECT_LE(box.remembered(), 8U);
 }
 
+TEST_F(NarrowPublications, AnAuthorWhoseContentCameDoesNotWaitForThoseWhoseContentNeverComes) {
+    const base::Bytes bytes = content(100);
+    announce(of(bytes, 1));
+    give(only_ask(), bytes);
+    for (std::uint8_t key = 10; key < 30; ++key)
+        announce(of(content(100, key), 1, peer_of(key)));
+    ASSERT_EQ(box.wanted(), 5U);
+    announce(of(bytes, 2));
+    ASSERT_EQ(pick<Missed>().size(), 1U);
+    EXPECT_NE(pick<Missed>().front().what.author, kAuthor);
+    ASSERT_FALSE(pick<AskChunk>().empty());
+    EXPECT_EQ(pick<AskChunk>().front().hash, base::blake3(bytes));
+}
+
+TEST_F(NarrowPublications, WhatIsStillWantedIsARepetitionAlsoAfterAFlood) {
+    const Announcement first = of(content(100));
+    announce(first);
+    for (std::uint8_t i = 0; i < 10; ++i)
+        announce(of(content(100, i), i, kOther), kNeighbor, 1s);
+    announce(first, kNeighbor, 2s);
+    EXPECT_EQ(box.counters().repeated, 1U);
+    pass(1min);
+    EXPECT_EQ(box.wanted(), 0U);
+}
+
 TEST_F(NarrowPublications, OthersContentMakesRoomForNewerAndOwnContentDoesNot) {
     const base::Bytes own = content(400, 1);
     ASSERT_TRUE(box.publish(own, at(0s), out));
