@@ -43,8 +43,14 @@ inline constexpr RateLimit kWalks{100, 2048};
 // Broadcast messages of peers that are no neighbours, all together.
 inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 
-// Half frames and unread answers of all exchanges with all peers.
-inline constexpr std::size_t kExchangeBytesMax = 16U * 1024U * 1024U;
+// Half frames, and answers and gossip that were not read, of all peers together. What an application writes to streams
+// does not count, nor do its replies, which the inbox limits. Gossip counts half, so that five slow neighbours of a
+// topic at full speed stay below it.
+inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
+// Data that came out of order, of all connections: more than the whole window of one. Beyond it the connection that
+// holds the most is closed, if that is more than kGapBytesUsual.
+inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
+inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
 inline constexpr std::uint32_t kHostsOfNetwork = 4;  // A network has the budget of so many hosts.
 inline constexpr std::size_t kSourcesMax = 4096;     // Hosts, and networks, that a table tells apart.

@@ -45,10 +45,7 @@ std::optional<wire::SignedNotice> MeshPublications::judge(base::ByteView envelop
         refuse(AnnouncementRefusal::wrong_mesh);
         return std::nullopt;
     }
-    if (!wire::signature_holds(*read, config_.verified)) {
-        fault(wire::StatementFault::bad_signature);
-        return std::nullopt;
-    }
+    if (!is_signed(*read)) return std::nullopt;
     const bool known = directory_.find(read->author) != nullptr;
     const auto entry = known ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
     if (!admission_.admits_author(read->author, said.type, said.ticket, entry, now)) {
@@ -56,6 +53,18 @@ std::optional<wire::SignedNotice> MeshPublications::judge(base::ByteView envelop
         return std::nullopt;
     }
     return *std::move(read);
+}
+
+directory::Merit MeshPublications::merit(base::ByteView envelope) {
+    const auto read = wire::read_notice(envelope);
+    if (!read || read->notice.mesh != config_.mesh) return directory::Merit::doubtful;
+    return is_signed(*read) ? directory::Merit::good : directory::Merit::junk;
+}
+
+bool MeshPublications::is_signed(const wire::SignedNotice& notice) {
+    if (wire::signature_holds(notice, config_.verified != nullptr ? config_.verified : &verified_)) return true;
+    ++counters_.faults[static_cast<std::size_t>(wire::StatementFault::bad_signature)];
+    return false;
 }
 
 base::Bytes MeshPublications::sign(const delivery::Announcement& what, const base::TraceContext& context) const {

@@ -6,8 +6,8 @@
 // Rules
 //  1. An announcement counts if it is of this mesh, well formed, signed, and of somebody who is a member: who holds a
 //     member's grant, or shows a ticket that would give one, since its digest may not have come yet. In an open mesh
-//     everybody is. What is refused is counted by cause; gossip has relayed it before, as it relays what it does not
-//     understand, so that no node can keep a statement from others.
+//     everybody is. What is refused is counted by cause. Gossip does not pass on one with a wrong signature, and only
+//     few of those that it does not understand.
 //  2. A piece is asked for by an idempotent request to the peer's id, for kChunkDeadlineMax. Every end but a reply with
 //     bytes in it is none.
 //  3. Questions of peers are answered at once, and not by way of the inbox: each copy is answered anew, so that nothing
@@ -50,7 +50,7 @@ namespace grapevine::node {
 inline constexpr base::Duration kChunkDeadlineMax = std::chrono::seconds(5);
 
 inline constexpr std::size_t kHeldMax = 1024;
-inline constexpr std::size_t kHeldOfPeerMax = 8;  // A peer has at most four fetches under way.
+inline constexpr std::size_t kHeldOfPeerMax = 8;  // A peer has at most so many fetches under way.
 
 // Why an announcement does not count, besides the faults of any statement.
 enum class AnnouncementRefusal : std::uint8_t { wrong_mesh, not_admitted, count_ };
@@ -81,6 +81,8 @@ public:
 
     // Rule 1: what the envelope says, or nothing.
     std::optional<wire::SignedNotice> judge(base::ByteView envelope, base::TimePoint now);
+    // To be asked before gossip passes it on. Junk is counted as refused.
+    [[nodiscard]] directory::Merit merit(base::ByteView envelope);
     // The envelope of an own one.
     [[nodiscard]] base::Bytes sign(const delivery::Announcement& what, const base::TraceContext& context) const;
 
@@ -124,7 +126,10 @@ private:
     [[nodiscard]] wire::Outcome outcome(const base::EndpointId& peer, wire::MessageSequence message,
                                         const wire::ChunkQuestion& question);
 
+    [[nodiscard]] bool is_signed(const wire::SignedNotice& notice);
+
     const MeshConfig& config_;
+    base::VerificationMemo verified_{1};  // What merit() has verified is not verified again.
     const base::SecretKey& key_;
     const directory::Directory& directory_;
     MeshAdmission& admission_;

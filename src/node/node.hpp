@@ -285,6 +285,8 @@ public:
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
     [[nodiscard]] std::size_t directory_size() const;
     [[nodiscard]] bool is_member(const base::EndpointId& id) const;
+    // Of replies that the application gave or may yet give, until their senders say that they have them.
+    [[nodiscard]] std::size_t reply_bytes() const;
     // Whether this node has the smallest id of all members.
     [[nodiscard]] bool is_first_member() const;
     [[nodiscard]] std::vector<base::EndpointId> mesh_neighbors() const;

@@ -33,7 +33,6 @@ bool Node::Impl::takes_gossip(const base::EndpointId& from, const base::TopicId&
     return false;
 }
 
-// Announcements of publications are not looked at: whoever could forge them can as well sign some.
 bool Node::Impl::has_merit(const base::EndpointId& from, const wire::TopicMessage& message) {
     const wire::Gossip* gossip = content_of(message);
     const Topic* topic = gossip_.find(mesh_->topic);
@@ -43,8 +42,9 @@ bool Node::Impl::has_merit(const base::EndpointId& from, const wire::TopicMessag
         return false;
     }
     const base::Bytes& content = gossip->content;
-    if (!content.empty() && content.front() == wire::kNoticeKind) return true;
-    const directory::Merit merit = mesh_->directory.merit(content, now_);
+    const bool is_notice = !content.empty() && content.front() == wire::kNoticeKind;
+    const directory::Merit merit =
+        is_notice ? mesh_->publications.merit(content) : mesh_->directory.merit(content, now_);
     if (merit == directory::Merit::doubtful) return passes(from, admission::FrameClass::doubtful);
     return merit == directory::Merit::good;
 }

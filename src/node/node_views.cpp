@@ -120,6 +120,10 @@ std::size_t Node::directory_size() const {
     return impl_->mesh_ ? impl_->mesh_->directory.size() : 0;
 }
 
+std::size_t Node::reply_bytes() const {
+    return impl_->mesh_ ? impl_->mesh_->delivery.inbox().reply_bytes() : 0;
+}
+
 bool Node::is_member(const base::EndpointId& id) const {
     return impl_->mesh_ && impl_->mesh_->directory.find(id) != nullptr;
 }

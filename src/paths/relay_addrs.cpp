@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/blake3.hpp"
+
 namespace grapevine::paths {
 
 namespace {
@@ -18,6 +20,12 @@ bool is_relayed(const base::SocketAddr& addr) {
 
 std::string text_of(const base::SocketAddr& addr) {
     return is_relayed(addr) ? "a relay" : addr.text();
+}
+
+base::SocketAddr source_behind(const wire::RelayUrl& relay, RelayClient client) {
+    const base::Blake3Hash hash = base::blake3(base::as_bytes(relay.text));
+    return base::SocketAddr::v6(
+        {kPrefix[0], kPrefix[1], kPrefix[2], hash[0], hash[1], static_cast<std::uint8_t>(client)}, 0);
 }
 
 base::SocketAddr RelayAddrs::of(const RelayedPeer& peer) {

@@ -34,6 +34,11 @@ struct RelayedPeer {
 // For people, where it does not matter which relay it is: "192.0.2.1:4433", or "a relay".
 [[nodiscard]] std::string text_of(const base::SocketAddr& addr);
 
+// A relay tells the key of its client, and not its address. So for the limits of base/strangers.hpp each relay is two
+// networks of one host each: members, and all others. This is the address of that host.
+enum class RelayClient : std::uint8_t { stranger, member };
+[[nodiscard]] base::SocketAddr source_behind(const wire::RelayUrl& relay, RelayClient client);
+
 class RelayAddrs {
 public:
     // The same one each time, as long as it is known.

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/strangers.hpp"
+
 namespace grapevine::paths {
 namespace {
 
@@ -35,6 +37,12 @@ TEST(RelayAddrs, OthersReadTheRelayAndPeopleToo) {
     EXPECT_EQ(addrs.transport_addr(direct), wire::TransportAddr(direct));
     EXPECT_EQ(addrs.text(relayed), "relay https://relay.example/");
     EXPECT_EQ(addrs.text(direct), "192.0.2.1:4433");
+}
+
+TEST(RelayAddrs, StrangersOfOneRelayShareNoBudgetWithItsMembersOrWithAnotherRelay) {
+    const auto strangers = base::network_of(source_behind(kRelay, RelayClient::stranger));
+    EXPECT_NE(strangers, base::network_of(source_behind(kRelay, RelayClient::member)));
+    EXPECT_NE(strangers, base::network_of(source_behind({"https://other.example/"}, RelayClient::stranger)));
 }
 
 TEST(RelayAddrs, TheOneNotUsedForLongestMakesRoom) {

@@ -12,6 +12,7 @@
 
 #include <ngtcp2/ngtcp2_crypto.h>
 
+#include "base/holdings.hpp"
 #include "quic/endpoint_impl.hpp"
 
 namespace grapevine::quic {
@@ -65,13 +66,14 @@ void Endpoint::Impl::on_unknown_short(const ReceivedPacket& packet, base::TimePo
 }
 
 void Endpoint::Impl::on_initial(const ReceivedPacket& packet, const ngtcp2_pkt_hd& header, base::TimePoint now) {
-    if (!may_accept(packet.remote, now)) return;
+    const base::SocketAddr source = shared_.source_of(packet.remote);
+    if (!may_accept(source, now)) return;
     Accepting accepting{header, header.dcid, false, packet.local, packet.remote};
     if (!check_token(packet, accepting, now)) return;
     const bool is_crowded = unproven_.handshakes() >= shared_.config.limits.retry_above_handshakes;
     if (!accepting.after_retry && (is_crowded || !unproven_.takes_unvalidated(now)))
         return answer_retry(packet, header, now);
-    if (make_room_for_handshake(packet.remote, now)) accept(packet, accepting, now);
+    if (make_room_for_handshake(source, now)) accept(packet, accepting, now);
 }
 
 bool Endpoint::Impl::make_room_for_handshake(const base::SocketAddr& source, base::TimePoint now) {
@@ -96,6 +98,19 @@ void Endpoint::Impl::close_unproven(base::TimePoint now) {
     }
 }
 
+void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
+    if (grown.peer_heap_bytes() <= base::strangers::kGapBytesUsual) return;
+    if (shared_.peer_heap_bytes <= base::strangers::kGapBytesMax) return;
+    base::Holdings<ConnectionRef> holdings;
+    for (const auto& [ref, connection] : connections_)
+        if (connection->peer_heap_bytes() > base::strangers::kGapBytesUsual)
+            holdings.add(ref, shared_.source_of(connection->remote()), connection->peer_heap_bytes());
+    const ConnectionRef most = holdings.take_next_to_go();
+    ++shared_.counters.dropped_gaps;
+    fine(most, now);
+    close(most, CloseCause::application_local, 0, "too much came out of order", now);
+}
+
 void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {
     if (!unproven_.on_proven(ref, proof)) return;
     if (Connection* connection = touch(ref)) connection->open_window();
@@ -103,7 +118,7 @@ void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {
 
 void Endpoint::Impl::fine(ConnectionRef ref, base::TimePoint now) {
     const Connection* connection = find(ref);
-    if (connection != nullptr) unproven_.fine(connection->remote(), clamp(now));
+    if (connection != nullptr) unproven_.fine(shared_.source_of(connection->remote()), clamp(now));
 }
 
 bool Endpoint::Impl::may_accept(const base::SocketAddr& source, base::TimePoint now) {
@@ -147,7 +162,8 @@ void Endpoint::Impl::accept(const ReceivedPacket& packet, const Accepting& accep
         return;
     }
     ++shared_.counters.handshakes_started;
-    unproven_.on_accepted(ref, packet.remote, accepting.after_retry ? Validated::yes : Validated::no, now);
+    unproven_.on_accepted(ref, shared_.source_of(packet.remote), accepting.after_retry ? Validated::yes : Validated::no,
+                          now);
     connections_[ref] = std::move(*made);
     deliver(ref, packet, now);
 }

@@ -14,6 +14,7 @@ Connection::Connection(Shared& shared, ConnectionRef ref, Origin origin, base::T
       origin_(origin),
       life_(shared.ledger, telemetry::Kind::connection),
       starting_(shared.ledger, origin == Origin::outgoing ? telemetry::Kind::dial : telemetry::Kind::handshake),
+      heap_(shared.peer_heap_bytes),
       datagrams_(shared.config.limits.datagram_queue_max),
       created_(now),
       last_received_(now),
@@ -52,7 +53,9 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     ExtensionNews news;
     std::optional<Translation> translation;
     if (has_extensions_) translation.emplace(news);
+    heap_.set_counting(established_);
     const int rv = ngtcp2_conn_read_pkt(conn_, &path, &info, packet.payload.data(), packet.payload.size(), stamp(now));
+    heap_.set_counting(false);
     translation.reset();
     if (take_authenticated()) {
         follow_handshake(packet, now);
@@ -198,7 +201,9 @@ bool Connection::admit_peer() {
 
 void Connection::announce() {
     announced_ = true;
-    shared_.events.push(Connected{ref_, peer_, alpn_, origin_, remote_, early_data_});
+    const bool is_validated = established_ && !has_moved_;
+    const base::SocketAddr source = is_validated ? shared_.source_of(remote_) : base::SocketAddr{};
+    shared_.events.push(Connected{ref_, peer_, alpn_, origin_, remote_, early_data_, source});
 }
 
 int Connection::on_handshake_completed() {

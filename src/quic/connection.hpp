@@ -33,6 +33,7 @@
 #include "quic/deadlines.hpp"
 #include "quic/dial.hpp"
 #include "quic/packet_batch.hpp"
+#include "quic/peer_heap.hpp"
 #include "quic/shared.hpp"
 #include "quic/streams.hpp"
 #include "quic/traversal.hpp"
@@ -129,6 +130,8 @@ public:
     void consume(StreamRef ref, std::size_t bytes);
     base::Status send_datagram(base::ByteView data);
     [[nodiscard]] std::size_t unacknowledged(StreamRef ref) const;
+    [[nodiscard]] std::size_t unacknowledged_answers() const;
+    [[nodiscard]] std::size_t peer_heap_bytes() const { return heap_.bytes(); }
     // Gives the peer the whole window, of which an unproven one has a part.
     void open_window();
     void ping() { ping_wanted_ = true; }
@@ -259,6 +262,7 @@ private:
     const Origin origin_;
     telemetry::Life life_;
     telemetry::Life starting_;  // Kind::dial or Kind::handshake, until the handshake is over.
+    PeerHeap heap_;
     ngtcp2_conn* conn_ = nullptr;
     std::unique_ptr<TlsSession> tls_;
     PostHandshake post_handshake_;
@@ -314,16 +318,5 @@ private:
 const ngtcp2_callbacks& callbacks(Origin origin);
 // True if a packet has authenticated since the last call; see connection_callbacks.cpp.
 bool take_authenticated();
-
-// While it lives, the frames of 1-RTT packets that are decrypted are translated, and those that are encrypted have
-// `frames` taken out of their DATAGRAM frame (extensions.hpp).
-class Translation {
-public:
-    explicit Translation(ExtensionNews& news);
-    explicit Translation(base::ByteView frames);
-    ~Translation();
-    Translation(const Translation&) = delete;
-    Translation& operator=(const Translation&) = delete;
-};
 
 }  // namespace grapevine::quic

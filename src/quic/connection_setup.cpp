@@ -83,7 +83,7 @@ base::Status Connection::start_dial(base::TimePoint now) {
     const ngtcp2_transport_params params = make_params();
     stamp(now);
     const int rv = ngtcp2_conn_client_new(&conn_, &first, &own, &path, NGTCP2_PROTO_VER_V1, &callbacks(origin_),
-                                          &settings, &params, nullptr, this);
+                                          &settings, &params, heap_.allocator(), this);
     if (rv != 0) return base::fail(std::string("QUIC: ") + ngtcp2_strerror(rv));
     if (shared_.cids.add(cids, Cid(own), ref_) != base::Admitted::yes)
         return base::fail("QUIC: a connection id occurred twice");
@@ -127,7 +127,7 @@ base::Status Connection::start_accept(const Accepting& accepting, base::TimePoin
     const ngtcp2_path path = native.view();
     stamp(now);
     const int rv = ngtcp2_conn_server_new(&conn_, &header.scid, &own, &path, header.version, &callbacks(origin_),
-                                          &settings, &params, nullptr, this);
+                                          &settings, &params, heap_.allocator(), this);
     if (rv != 0) return base::fail(std::string("QUIC: ") + ngtcp2_strerror(rv));
     // The client uses its own first choice until it has heard ours; duplicates of its Initial carry it, too.
     if (shared_.cids.add(cids, Cid(own), ref_) != base::Admitted::yes ||

@@ -41,6 +41,7 @@ base::Result<std::size_t> Connection::write_stream(StreamRef ref, base::ByteView
     const std::size_t room = limit - std::min(limit, stream->out.size());
     const std::size_t taken = std::min(room, data.size());
     stream->out.append(data.first(taken));
+    shared_.counters.stream_bytes_written += taken;
     if (taken < data.size()) {
         stream->want_writable = true;
     } else if (fin) {
@@ -54,6 +55,13 @@ base::Result<std::size_t> Connection::write_stream(StreamRef ref, base::ByteView
 std::size_t Connection::unacknowledged(StreamRef ref) const {
     const auto it = streams_.all().find(ref);
     return it == streams_.all().end() ? 0 : it->second.out.size();
+}
+
+std::size_t Connection::unacknowledged_answers() const {
+    std::size_t bytes = 0;
+    for (const auto& [ref, stream] : streams_.all())
+        if (ngtcp2_conn_is_local_stream(conn_, ref.value) == 0) bytes += stream.out.size();
+    return bytes;
 }
 
 void Connection::reset_stream(StreamRef ref, std::uint64_t code) {

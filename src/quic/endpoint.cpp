@@ -69,6 +69,11 @@ std::size_t Endpoint::unacknowledged(ConnectionRef connection, StreamRef stream)
     return found == nullptr ? 0 : found->unacknowledged(stream);
 }
 
+std::size_t Endpoint::unacknowledged_answers(ConnectionRef connection) const {
+    const Connection* found = impl_->find(connection);
+    return found == nullptr ? 0 : found->unacknowledged_answers();
+}
+
 void Endpoint::prove(ConnectionRef connection, Proof proof) {
     impl_->prove(connection, proof);
 }

@@ -85,6 +85,8 @@ public:
 
     // What was written to the stream and the peer has not acknowledged, in bytes.
     [[nodiscard]] std::size_t unacknowledged(ConnectionRef connection, StreamRef stream) const;
+    // The same for all streams that the peer opened.
+    [[nodiscard]] std::size_t unacknowledged_answers(ConnectionRef connection) const;
 
     // With Config::awaits_proof: this incoming connection is worth its place (unproven.hpp). No effect on others.
     void prove(ConnectionRef connection, Proof proof);

@@ -127,7 +127,10 @@ void Endpoint::Impl::deliver(ConnectionRef ref, const ReceivedPacket& packet, ba
     connection->receive(packet, now);
     const bool has_come = !was_established && connection->established() && connection->origin() == Origin::incoming;
     if (has_come) on_established(*connection, now);
-    settle(*connection, now);
+    if (connection->ended())
+        retire(ref, now);
+    else
+        limit_gaps(*connection, now);
     if (has_come) close_unproven(now);
 }
 

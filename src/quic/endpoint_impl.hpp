@@ -79,6 +79,7 @@ private:
     [[nodiscard]] bool make_room_for_handshake(const base::SocketAddr& source, base::TimePoint now);
     void on_established(Connection& connection, base::TimePoint now);
     void close_unproven(base::TimePoint now);
+    void limit_gaps(const Connection& grown, base::TimePoint now);
     bool check_token(const ReceivedPacket& packet, Accepting& accepting, base::TimePoint now);
     void accept(const ReceivedPacket& packet, const Accepting& accepting, base::TimePoint now);
     void answer_version(const ReceivedPacket& packet, const ngtcp2_version_cid& header, base::TimePoint now);

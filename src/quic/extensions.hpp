@@ -57,4 +57,15 @@ void translate_frames(std::span<std::uint8_t> packet, ExtensionNews& news);
 // This takes the head of the last such frame away, and leaves its content as frames. False: they are not in the packet.
 bool unwrap_frames(std::span<std::uint8_t> packet, base::ByteView frames);
 
+// While it lives, the frames of 1-RTT packets that are decrypted are translated, and those that are encrypted have
+// `frames` taken out of their DATAGRAM frame.
+class Translation {
+public:
+    explicit Translation(ExtensionNews& news);
+    explicit Translation(base::ByteView frames);
+    ~Translation();
+    Translation(const Translation&) = delete;
+    Translation& operator=(const Translation&) = delete;
+};
+
 }  // namespace grapevine::quic

@@ -104,6 +104,8 @@ struct Connected {
     Origin origin = Origin::outgoing;
     base::SocketAddr remote;
     EarlyData early_data = EarlyData::none;
+    // Whose budgets the peer uses (Config::source_of). Unspecified: it is not known to receive at `remote`.
+    base::SocketAddr source{};
 };
 struct StreamOpened {  // By the peer.
     ConnectionRef connection;
@@ -215,6 +217,8 @@ struct Config {
     bool awaits_proof = false;
     // Asked for each packet of a dial that nobody has answered. Empty: all addresses are given.
     std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
+    // The host whose budgets a peer at this address uses (base/strangers.hpp). Empty: that of the address itself.
+    std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
     Limits limits;
 };
 
@@ -235,6 +239,7 @@ struct Steering {
 // What the endpoint counted since it was made. Every drop has a cause.
 struct Counters {
     std::uint64_t datagrams_received = 0, datagrams_sent = 0, bytes_received = 0, bytes_sent = 0;
+    std::uint64_t stream_bytes_written = 0;  // Taken by write().
     std::uint64_t handshakes_started = 0, handshakes_completed = 0, handshakes_failed = 0;
     std::uint64_t retries_sent = 0, version_negotiations_sent = 0, stateless_resets_sent = 0, resets_received = 0;
     std::uint64_t dropped_malformed = 0, dropped_unknown_connection = 0, dropped_bad_token = 0;
@@ -248,6 +253,7 @@ struct Counters {
     std::uint64_t dropped_source_limit = 0;    // New connections of a host that has used up its budget.
     std::uint64_t dropped_unproven = 0;        // Connections that made room, or proved nothing in time.
     std::uint64_t dropped_amplification = 0;   // Packets not sent to an address that has not answered.
+    std::uint64_t dropped_gaps = 0;            // Connections whose peers left too many gaps in their streams.
     std::uint64_t dials_retried = 0;           // Started again because a wrong candidate had answered.
     std::uint64_t tickets_received = 0;        // Session tickets kept for the next dial.
     std::uint64_t tickets_dropped = 0;         // Received or given out, and pushed out by newer ones; or too large.

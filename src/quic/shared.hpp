@@ -29,6 +29,9 @@ struct Shared {
         const auto it = per_peer.find(peer);
         return it == per_peer.end() ? 0 : it->second;
     }
+    [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const {
+        return config.source_of ? config.source_of(remote) : remote;
+    }
 
     Config config;
     base::EndpointId self;
@@ -40,6 +43,7 @@ struct Shared {
     EventQueue events;
     Counters counters;
     DialBudget dial_budget;
+    std::size_t peer_heap_bytes = 0;  // See PeerHeap.
     telemetry::Ledger& ledger;
     std::vector<base::SocketAddr> own_addresses;       // Named to iroh endpoints, for NAT traversal.
     std::optional<base::SocketAddr> observed;          // What a relay said last, until somebody takes it.

@@ -38,6 +38,14 @@ bool ByteStreams::is_open(const ByteStreamRef& stream) const {
     return key != by_ref_.end() && carriers_.at(key->second).state == State::open;
 }
 
+std::size_t ByteStreams::unacknowledged_answers(quic::ConnectionRef connection) const {
+    std::size_t bytes = 0;
+    for (auto it = carriers_.lower_bound({connection, {}}); it != carriers_.end() && it->first.first == connection;
+         ++it)
+        if (it->second.side == StreamSide::theirs) bytes += endpoint_.unacknowledged(connection, it->first.second);
+    return bytes;
+}
+
 wire::Outcome ByteStreams::busy(delivery::MessageSequence message) {
     return {message, wire::OutcomeCode::busy, base::to_bytes("too many streams"), {}, {}};
 }
@@ -121,8 +129,14 @@ bool ByteStreams::say(const base::EndpointId& peer, const wire::Outcome& outcome
     if (asked == asked_.end()) return false;
     const auto it = carriers_.find(asked->second);
     asked_.erase(asked);
+    const bool is_acknowledged = outcome.code == wire::OutcomeCode::acknowledged;
+    if (is_acknowledged && !it->second.ref) {  // No handler has seen this stream: the inbox repeats an older outcome.
+        violate(it, "a stream has the number of an earlier message", out);
+        end(it, StreamEnding::reset_here, 0, out);
+        return true;
+    }
     answer(it->first, outcome);
-    if (outcome.code == wire::OutcomeCode::acknowledged) {
+    if (is_acknowledged) {
         ++counters_.accepted;
         it->second.state = State::open;
         set_due(it->first, it->second, {});
@@ -142,7 +156,9 @@ void ByteStreams::answer(const Key& key, const wire::Outcome& outcome) {
 void ByteStreams::on_answered(delivery::HandleId handle, delivery::Verdict verdict, DeliveryEffects& out) {
     if (handles_.erase(handle) == 0) return;
     const ByteStreamRef ref = ref_of(handle);
-    if (verdict != delivery::Verdict::done || is_open(ref)) return;
+    // A stream that was not taken is open only if its peer had another message of its number acknowledged.
+    if (verdict != delivery::Verdict::done) return reset(ref, 0, out);
+    if (is_open(ref)) return;
     if (const auto it = find(ref); it != carriers_.end()) {
         end(it, StreamEnding::lost, 0, out);
         abandon(it->first, kGivenUp);
@@ -189,6 +205,7 @@ void ByteStreams::end(Carriers::iterator it, StreamEnding ending, std::uint32_t 
     Carrier& carrier = it->second;
     const State before = std::exchange(carrier.state, State::over);
     set_due(it->first, carrier, {});
+    carrier.reader = {};
     // One that was refused may be open at another peer by now.
     if (const auto named = carrier.ref ? by_ref_.find(*carrier.ref) : by_ref_.end();
         named != by_ref_.end() && named->second == it->first)

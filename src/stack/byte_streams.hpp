@@ -102,6 +102,8 @@ public:
 
     void on_deadline(base::TimePoint now, DeliveryEffects& out);
     [[nodiscard]] bool is_open(const ByteStreamRef& stream) const;
+    // What was written to the streams that the peer opened, and is not acknowledged.
+    [[nodiscard]] std::size_t unacknowledged_answers(quic::ConnectionRef connection) const;
     [[nodiscard]] std::size_t live() const { return live_; }
 
     [[nodiscard]] static ByteStreamRef ref_of(delivery::MessageSequence message) {

@@ -7,6 +7,7 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::uint64_t kEnded = 0;
+constexpr std::size_t kIdleCapacityMax = 16U * 1024U;  // Bytes that an empty queue keeps allocated.
 
 }  // namespace
 
@@ -94,8 +95,7 @@ void DeliveryStreams::answer(const base::EndpointId& peer, const wire::DeliveryF
         return;
     }
     write(key, *carrier, frame);
-    if (carrier->pending.size() > kAnswerBytesMax || answers_bytes_ > kAnswersBytesMax)
-        violate(key, "outcomes are not read", out);
+    if (carrier->pending.size() > kAnswerBytesMax) violate(key, "outcomes are not read", out);
 }
 
 void DeliveryStreams::write(const Key& key, Carrier& carrier, const wire::DeliveryFrame& frame) {
@@ -103,21 +103,14 @@ void DeliveryStreams::write(const Key& key, Carrier& carrier, const wire::Delive
     ++counters_.frames_sent;
     counters_.bytes_sent += bytes.size();
     carrier.pending.insert(carrier.pending.end(), bytes.begin(), bytes.end());
-    if (carrier.side == Side::theirs) answers_bytes_ += bytes.size();
     push(key, carrier);
-}
-
-// What waits on a stream that is gone.
-void DeliveryStreams::let_go(Carrier& carrier) {
-    if (carrier.side == Side::theirs) answers_bytes_ -= carrier.pending.size();
-    carrier.pending.clear();
 }
 
 void DeliveryStreams::push(const Key& key, Carrier& carrier) {
     const auto taken = endpoint_.write(key.first, key.second, carrier.pending, false);
     if (!taken) return;
     carrier.pending.erase(carrier.pending.begin(), carrier.pending.begin() + static_cast<std::ptrdiff_t>(*taken));
-    if (carrier.side == Side::theirs) answers_bytes_ -= *taken;
+    if (carrier.pending.empty() && carrier.pending.capacity() > kIdleCapacityMax) base::release(carrier.pending);
     if (carrier.side == Side::ours && carrier.pending.empty()) writable_.insert(carrier.peer);
 }
 
@@ -127,17 +120,15 @@ void DeliveryStreams::on_stream_data(const quic::StreamData& event, DeliveryEffe
     const auto it = streams_.find(key);
     if (it == streams_.end()) return;
     counters_.bytes_received += event.data.size();
-    it->second.reader.feed(event.data);
-    take_frames(key, out);
-}
-
-void DeliveryStreams::take_frames(const Key& key, DeliveryEffects& out) {
-    const auto it = streams_.find(key);
-    if (it == streams_.end()) return;
     Carrier& carrier = it->second;
     const auto& newest = carrier.side == Side::ours ? ours_ : theirs_;
     const auto current = newest.find(carrier.peer);
     if (current == newest.end() || current->second != key) return;  // Replaced: what still comes on it is void.
+    carrier.reader.feed(event.data);
+    take_frames(key, carrier, out);
+}
+
+void DeliveryStreams::take_frames(const Key& key, Carrier& carrier, DeliveryEffects& out) {
     while (true) {
         auto frame = carrier.reader.next();
         counters_.unknown_frames += carrier.reader.take_unknown();
@@ -177,7 +168,6 @@ void DeliveryStreams::drop(const Key& key, DeliveryEffects& out) {
     if (it == streams_.end()) return;
     const base::EndpointId peer = it->second.peer;
     const Side side = it->second.side;
-    let_go(it->second);
     streams_.erase(it);
     endpoint_.reset_stream(key.first, key.second, kEnded);
     auto& keys = side == Side::ours ? ours_ : theirs_;
@@ -199,7 +189,6 @@ void DeliveryStreams::on_session_end(quic::ConnectionRef connection, DeliveryEff
         auto& keys = it->second.side == Side::ours ? ours_ : theirs_;
         const auto newest = keys.find(it->second.peer);
         if (newest != keys.end() && newest->second == it->first) keys.erase(newest);
-        let_go(it->second);
         it = streams_.erase(it);
     }
     std::erase_if(sessions_, [&](const auto& item) { return item.second == connection; });
@@ -207,6 +196,12 @@ void DeliveryStreams::on_session_end(quic::ConnectionRef connection, DeliveryEff
         const auto sender = it++;
         if (sender->second.first == connection) end_sender(sender->first, connection, out);
     }
+}
+
+void DeliveryStreams::count_held(HeldBytes& out) const {
+    for (const auto& [key, carrier] : streams_)
+        out[key.first] +=
+            carrier.reader.allocated_bytes() + (carrier.side == Side::theirs ? carrier.pending.capacity() : 0);
 }
 
 bool DeliveryStreams::is_theirs(quic::ConnectionRef connection, quic::StreamRef stream) const {

@@ -11,8 +11,8 @@
 //  4. Whoever delivers, or opens a stream (byte_streams.hpp), is a sender to the inbox until that delivery stream ends,
 //     or the session: one a peer, the newest.
 //  5. Bytes that a stream does not take wait here. To a peer these are at most what its window lets the outbox write.
-//     Of answers, which a peer can have repeated as often as it likes, at most kAnswerBytesMax wait for one peer and
-//     kAnswersBytesMax for all; who does not read that much loses its session.
+//     Of answers, which a peer can have repeated as often as it likes, at most kAnswerBytesMax wait for one peer;
+//     who does not read that much loses its session. All peers together have the limit of held_bytes.hpp.
 
 #include <cstddef>
 #include <cstdint>
@@ -28,13 +28,13 @@
 #include "delivery/delivery_types.hpp"
 #include "quic/endpoint.hpp"
 #include "stack/delivery_effects.hpp"
+#include "stack/held_bytes.hpp"
 #include "wire/delivery.hpp"
 
 namespace grapevine::stack {
 
 inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // delivery::InboxConfig grants no less.
 inline constexpr std::size_t kAnswerBytesMax = 4U * 1024U * 1024U;
-inline constexpr std::size_t kAnswersBytesMax = 64U * 1024U * 1024U;
 
 struct DeliveryCounters {
     std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
@@ -74,6 +74,7 @@ public:
     }
     [[nodiscard]] bool is_theirs(quic::ConnectionRef connection, quic::StreamRef stream) const;
     [[nodiscard]] std::size_t streams() const { return streams_.size(); }
+    void count_held(HeldBytes& out) const;
     [[nodiscard]] const DeliveryCounters& counters() const { return counters_; }
 
 private:
@@ -90,9 +91,8 @@ private:
     Carrier* current(const std::map<base::EndpointId, Key>& keys, const base::EndpointId& peer, Key& key);
     void write(const Key& key, Carrier& carrier, const wire::DeliveryFrame& frame);
     void push(const Key& key, Carrier& carrier);
-    void let_go(Carrier& carrier);
     void answer(const base::EndpointId& peer, const wire::DeliveryFrame& frame, DeliveryEffects& out);
-    void take_frames(const Key& key, DeliveryEffects& out);
+    void take_frames(const Key& key, Carrier& carrier, DeliveryEffects& out);
     [[nodiscard]] static bool has_place(Side side, const wire::DeliveryFrame& frame);
     void violate(const Key& key, std::string_view rule, DeliveryEffects& out);
     void drop(const Key& key, DeliveryEffects& out);
@@ -105,7 +105,6 @@ private:
     std::map<base::EndpointId, std::pair<quic::ConnectionRef, delivery::Incarnation>> senders_;  // Rule 4.
     std::map<Key, Carrier> streams_;
     std::set<base::EndpointId> writable_;
-    std::size_t answers_bytes_ = 0;  // Waiting, on all streams of peers.
     DeliveryCounters counters_;
 };
 

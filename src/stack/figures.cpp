@@ -41,6 +41,7 @@ std::vector<Figure> figures_of(const quic::Counters& c) {
         {"quic.dropped_source_limit", c.dropped_source_limit},
         {"quic.dropped_unproven", c.dropped_unproven},
         {"quic.dropped_amplification", c.dropped_amplification},
+        {"quic.dropped_gaps", c.dropped_gaps},
         {"quic.dials_retried", c.dials_retried},
         {"quic.tickets_received", c.tickets_received},
         {"quic.tickets_dropped", c.tickets_dropped},
@@ -83,7 +84,6 @@ std::vector<Figure> figures_of(const SessionCounters& c) {
         {"mesh.requests_dropped", c.requests_dropped},
         {"mesh.connections_refused", c.connections_refused},
         {"mesh.dropped_for_room", c.dropped_for_room},
-        {"mesh.dropped_unread", c.dropped_unread},
         {"mesh.silent", c.silent},
         {"mesh.frames_sent", c.frames_sent},
         {"mesh.frames_received", c.frames_received},
@@ -204,6 +204,7 @@ std::vector<Figure> Stack::Impl::figures() const {
     add(figures_of(links_.counters()));
     add(figures_of(peer_paths_.counters()));
     add({{"paths.dropped_full", probes_dropped_}, {"app.dropped_connections", app_dropped_}});
+    add({{"mesh.dropped_unread", dropped_unread_}});
     add(figures_of(guessing_.counters()));
     add({{"links.queued", links_.queued()}});
     if (sessions_) {

@@ -213,7 +213,7 @@ void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now
     if (!link.life) link.life = telemetry::Life(ledger_, telemetry::Kind::gossip_link);
     link.peer = event.peer;
     link.origin = event.origin;
-    link.source = event.remote;
+    link.source = event.source;
     link.connected = true;
     link.made = now;
     auto it = peers_.find(event.peer);
@@ -400,6 +400,13 @@ bool GossipLinks::is_linked(const base::EndpointId& peer) const {
 std::optional<quic::ConnectionRef> GossipLinks::current(const base::EndpointId& peer) const {
     const auto it = peers_.find(peer);
     return it == peers_.end() ? std::nullopt : it->second.current;
+}
+
+// It counts half (base/strangers.hpp).
+void GossipLinks::count_held(HeldBytes& out) const {
+    for (const auto& [connection, link] : by_connection_)
+        for (const auto& [topic, outgoing] : link.outgoing)
+            out[connection] += (outgoing.waiting().size() + endpoint_.unacknowledged(connection, outgoing.stream)) / 2;
 }
 
 std::optional<base::SocketAddr> GossipLinks::source_of(const base::EndpointId& peer) const {

@@ -37,6 +37,7 @@
 #include "base/time.hpp"
 #include "node/node_types.hpp"
 #include "quic/endpoint.hpp"
+#include "stack/held_bytes.hpp"
 #include "stack/topic_pacing.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/gossip.hpp"
@@ -143,6 +144,7 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> peers_at(const base::SocketAddr& remote) const;
     // Whose current connection uses one of these IP addresses, at either end.
     [[nodiscard]] std::vector<base::EndpointId> peers_over(const std::vector<base::SocketAddr>& ips) const;
+    void count_held(HeldBytes& out) const;
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
     // True while bytes wait to be sent or streams wait to be finished.
     [[nodiscard]] bool is_draining() const;

@@ -4,6 +4,7 @@
 #include "stack/gossip_links.hpp"
 #include "stack/hostile_testing.hpp"
 #include "stack/mesh_sessions.hpp"
+#include "wire/publication.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -181,6 +182,41 @@ TEST_F(Hostile, WhoDoesNotReadOutcomesLosesItsSession) {
     EXPECT_EQ(figure("delivery.violations"), 1U);
     EXPECT_EQ(figure("delivery.handed_over"), 1U);
     expect_still_serving();
+}
+
+TEST_F(Hostile, WhatComesOnADeliveryStreamThatWasReplacedIsNotKept) {
+    const auto connection = connect(wire::kMeshAlpn);
+    send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
+    const auto first = send(connection, kBidi, wire::encode(deliver(1, 10)), false);
+    send(connection, kBidi, wire::encode(deliver(2, 10)), false);
+    const base::Bytes junk(512 * 1024);
+    for (int i = 0; i < 1000 && figure("delivery.bytes_received") < 2 * base::strangers::kHeldBytesMax; ++i) {
+        ASSERT_TRUE(attacker_.write(connection, first, junk, false));
+        exchange();
+    }
+    EXPECT_GE(figure("delivery.bytes_received"), 2 * base::strangers::kHeldBytesMax);
+    EXPECT_EQ(figure("mesh.dropped_unread"), 0U);
+}
+
+TEST_F(Hostile, AStreamWithTheNumberOfAnAcknowledgedMessageEndsTheSession) {
+    ASSERT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+    const auto connection = connect(wire::kMeshAlpn);
+    send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
+    send(connection, kBidi, wire::encode(deliver(1, 10)), false);
+    for (const auto& event : heard_)
+        if (const auto* handle = report_in<delivery::Handle>(event)) victim_.answer(handle->handle, {}, now_);
+    send(connection, kBidi, wire::encode(wire::OpenStream{{1}, 1000, "mesh1.broker"}), false);
+    EXPECT_TRUE(closed(connection));
+    expect_still_serving();
+}
+
+TEST_F(Hostile, ANoticeWithAWrongSignatureIsNotPassedOn) {
+    const auto connection = connect(wire::kGossipAlpn);
+    auto forged = wire::sign(attacker_key_, wire::Notice{1, std::string(kHostileMesh), "broker"}).envelope;
+    forged.back() ^= 1U;
+    send(connection, kUni, stream_of({frame_of(wire::MembershipMessage{wire::Join{}}), gossip_of(forged)}), false);
+    EXPECT_EQ(figure("links.messages_received"), 2U);
+    EXPECT_EQ(figure("gossip.deliveries"), 0U);
 }
 
 TEST_F(Hostile, AFloodOfMessagesIsBoundedAndRefused) {

@@ -27,42 +27,16 @@ std::optional<quic::ConnectionRef> MeshSessions::guest_to_go(const base::SocketA
     return std::nullopt;
 }
 
-void MeshSessions::note_written(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes) {
-    bytes_held_max_ += bytes;
-    Session& session = sessions_.at(connection);
-    if (session.written.contains(stream)) return;
-    std::erase_if(session.written, [&](quic::StreamRef other) {
-        return !session.exchanges.contains(other) && endpoint_.unacknowledged(connection, other) == 0;
-    });
-    session.written.insert(stream);
-}
-
-std::size_t MeshSessions::bytes_held(quic::ConnectionRef connection, const Session& session) const {
+std::size_t MeshSessions::Session::buffered_bytes() const {
     std::size_t bytes = 0;
-    for (const auto& [stream, exchange] : session.exchanges)
+    for (const auto& [stream, exchange] : exchanges)
         bytes += exchange.reader.allocated_bytes() + exchange.pending.capacity();
-    for (const quic::StreamRef stream : session.written)
-        bytes += endpoint_.unacknowledged(connection, stream);
     return bytes;
 }
 
-// Counting takes a look at every exchange, so it makes room for a quarter of the limit.
-void MeshSessions::keep_bytes_within_limit(base::TimePoint now, SessionEffects& out) {
-    constexpr std::size_t kLimit = base::strangers::kExchangeBytesMax;
-    if (bytes_held_max_ <= kLimit) return;
-    std::vector<std::pair<std::size_t, quic::ConnectionRef>> holders;
-    bytes_held_max_ = 0;
+void MeshSessions::count_held(HeldBytes& out) const {
     for (const auto& [connection, session] : sessions_)
-        bytes_held_max_ += holders.emplace_back(bytes_held(connection, session), connection).first;
-    std::ranges::sort(holders);
-    for (; bytes_held_max_ > kLimit - kLimit / 4; holders.pop_back()) {
-        const auto [bytes, connection] = holders.back();
-        bytes_held_max_ -= bytes;
-        ++counters_.dropped_unread;
-        endpoint_.fine(connection, now);
-        endpoint_.close(connection, kCloseViolation, "too much is unread", now);
-        end_session(connection, "too much is unread", now, out);
-    }
+        out[connection] += session.buffered_bytes() + endpoint_.unacknowledged_answers(connection);
 }
 
 void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, base::TimePoint now,

@@ -9,8 +9,8 @@ namespace grapevine::stack {
 
 namespace {
 
-// All unproven connections together then hold so little that they never make another session give way (rule 11).
-constexpr std::size_t kUngreetedBytesMax = base::strangers::kExchangeBytesMax / base::strangers::kConnectionsMax / 4;
+// All unproven connections together then hold so little that they never make a session give way (held_bytes.hpp).
+constexpr std::size_t kUngreetedBytesMax = base::strangers::kHeldBytesMax / base::strangers::kConnectionsMax / 4;
 
 // A trace tells when its frame was sent, and this one has waited for its connection.
 void postpone(wire::MeshFrame& frame, base::Duration by) {
@@ -138,7 +138,6 @@ void MeshSessions::write(quic::ConnectionRef connection, quic::StreamRef stream,
     const base::Bytes bytes = wire::encode(frame);
     ++counters_.frames_sent;
     counters_.bytes_sent += bytes.size();
-    note_written(connection, stream, bytes.size());
     exchange.pending.insert(exchange.pending.end(), bytes.begin(), bytes.end());
     exchange.fin = last == Last::yes;
     push(connection, stream, exchange);
@@ -194,10 +193,8 @@ void MeshSessions::on_stream_data(const quic::StreamData& event, base::TimePoint
     if (event.fin) on_fin(event.connection, event.stream, now, out);
     const auto session = sessions_.find(event.connection);
     const bool is_ungreeted = session != sessions_.end() && !session->second.greeted;
-    if (is_ungreeted && bytes_held(event.connection, session->second) > kUngreetedBytesMax)
-        return violate(event.connection, "too much came before the hello", now, out);
-    bytes_held_max_ += event.data.size();
-    keep_bytes_within_limit(now, out);
+    if (is_ungreeted && session->second.buffered_bytes() > kUngreetedBytesMax)
+        violate(event.connection, "too much came before the hello", now, out);
 }
 
 // A peer that began the exchange may wait for what we have still to say. On one of ours, there is nothing left to say.

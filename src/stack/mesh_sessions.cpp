@@ -1,6 +1,7 @@
 #include "stack/mesh_sessions.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "admission/admission_types.hpp"
@@ -102,6 +103,7 @@ void MeshSessions::on_connected(const quic::Connected& event, base::TimePoint no
     Session& session = add_session(event.connection);
     session.peer = event.peer;
     session.origin = event.origin;
+    session.source = event.source;
     session.connected = true;
     session.idle_since = now;
     if (event.origin == quic::Origin::incoming) return;
@@ -124,7 +126,7 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
     if (session.greeted || session.turned_away) return violate(connection, "a second hello", now, out);
     const auto caller = session.origin == quic::Origin::outgoing ? node::Caller::us : node::Caller::them;
     const bool is_full = caller == node::Caller::them && guests_.size() >= kMeshConnectionsMax;
-    const auto to_go = is_full ? guest_to_go(peer_of(connection, session).remote) : std::nullopt;
+    const auto to_go = is_full ? guest_to_go(session.source) : std::nullopt;
     if (is_full && !to_go) {
         ++counters_.connections_refused;
         span.fail("busy");
@@ -166,7 +168,7 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     session.greeted = true;
     if (session.origin == quic::Origin::incoming) {
         endpoint_.prove(connection, quic::Proof::protocol);
-        guests_.add(connection, peer_of(connection, session).remote, now);
+        guests_.add(connection, session.source, now);
         Exchange& exchange = session.exchanges.at(stream);
         exchange.is_greeting = true;
         wire::Hello own = own_;

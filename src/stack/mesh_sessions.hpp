@@ -24,8 +24,6 @@
 //     ones are taken, a source that holds more than its share makes room, else an idle session, else nobody.
 // 10. A stream that begins with a frame of a later release is reset, so that its sender knows, and the session goes on.
 //     On a stream that has begun otherwise, such a frame is passed over. Both are counted.
-// 11. Half frames and unread answers of all exchanges have one limit (base/strangers.hpp). Beyond it, the sessions that
-//     hold the most are closed.
 
 #include <cstdint>
 #include <functional>
@@ -41,6 +39,7 @@
 #include "base/strangers.hpp"
 #include "base/time.hpp"
 #include "quic/endpoint.hpp"
+#include "stack/held_bytes.hpp"
 #include "stack/mesh_spans.hpp"
 #include "stack/session_types.hpp"
 #include "telemetry/ledger.hpp"
@@ -96,6 +95,8 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return sessions_.contains(connection); }
+    // Also what QUIC holds of answers on streams that were handed over.
+    void count_held(HeldBytes& out) const;
     // That were dialled or have greeted, and have a session that was not idle since `since` or before.
     [[nodiscard]] std::size_t peers_in_touch(base::TimePoint since) const;
     [[nodiscard]] const SessionCounters& counters() const { return counters_; }
@@ -124,6 +125,7 @@ private:
     struct Session {  // One connection.
         base::EndpointId peer;
         quic::Origin origin = quic::Origin::outgoing;
+        base::SocketAddr source;
         bool connected = false;
         bool greeted = false;  // Both hellos were said.
         Standing standing = Standing::visitor;
@@ -139,9 +141,9 @@ private:
         std::optional<base::TimePoint> probed_at;
         std::uint64_t hello_sent_unix_ns = 0;  // Ours, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
-        std::set<quic::StreamRef> written;  // Of exchanges, also ended ones: QUIC may still hold their bytes.
         std::vector<Request> waiting;
         telemetry::Life life;
+        [[nodiscard]] std::size_t buffered_bytes() const;
         [[nodiscard]] bool is_idle() const { return connected && exchanges.empty() && !wanted && users == 0; }
     };
 
@@ -176,10 +178,6 @@ private:
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
     // Rule 9. The table is full. Absent: nobody makes room.
     [[nodiscard]] std::optional<quic::ConnectionRef> guest_to_go(const base::SocketAddr& newcomer) const;
-    // Rule 11.
-    void note_written(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes);
-    [[nodiscard]] std::size_t bytes_held(quic::ConnectionRef connection, const Session& session) const;
-    void keep_bytes_within_limit(base::TimePoint now, SessionEffects& out);
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                      SessionEffects& out);
@@ -209,7 +207,6 @@ private:
     std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The one that we dialled.
     std::map<ExchangeId, Place> exchanges_;
     base::FairShare<quic::ConnectionRef> guests_;  // Incoming and greeted.
-    std::size_t bytes_held_max_ = 0;  // Rule 11: what was counted last, and all that was read or written since.
     std::uint64_t next_theirs_ = 1;
     SessionCounters counters_;
 };

@@ -82,6 +82,7 @@ void PayloadStreams::end(Carriers::iterator it, DeliveryEffects& out) {
     const State before = std::exchange(carrier.state, State::over);
     set_due(it->first, carrier, {});
     base::release(carrier.payload);
+    carrier.reader = {};
     if (before == State::over) return;
     const auto same = [&](const auto& found, const auto& map) {
         return found != map.end() && found->second == it->first;

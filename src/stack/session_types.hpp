@@ -98,7 +98,7 @@ struct SessionCounters {
     std::uint64_t refused_version = 0, refused_by_peer = 0, refused_outsider = 0;
     std::uint64_t closed_by_admission = 0, bad_frames = 0, unknown_frames = 0, stream_timeouts = 0;
     std::uint64_t requests_dropped = 0, connections_refused = 0, silent = 0;
-    std::uint64_t dropped_for_room = 0, dropped_unread = 0;  // Sessions: rules 9 and 11.
+    std::uint64_t dropped_for_room = 0;  // Sessions: rule 9.
     std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
 };
 

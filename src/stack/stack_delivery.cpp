@@ -84,12 +84,12 @@ void Stack::Impl::send(delivery::SendLarge& large) {
     deliveries_.mark_writable(large.peer);
 }
 
-// On the stream that the message came on, if it had one of its own.
+// On the stream that the message came on, if it had one of its own. A peer that lies may have one of each kind.
 void Stack::Impl::say(delivery::SendOutcome& outcome) {
     DeliveryEffects& out = wants_.deliveries;
-    const bool own_stream =
-        byte_streams_.say(outcome.peer, outcome.frame, out) || payload_streams_.say(outcome.peer, outcome.frame, out);
-    if (!own_stream) deliveries_.say(outcome.peer, std::move(outcome.frame), out);
+    const bool is_for_bytes = byte_streams_.say(outcome.peer, outcome.frame, out);
+    const bool is_for_payload = payload_streams_.say(outcome.peer, outcome.frame, out);
+    if (!is_for_bytes && !is_for_payload) deliveries_.say(outcome.peer, std::move(outcome.frame), out);
 }
 
 // True, since the event needs nothing more.

@@ -12,10 +12,12 @@ namespace {
 
 using base::Overloaded;
 
-quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in) {
+quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in,
+                         decltype(quic::Config::source_of) source_of) {
     quic::Config quic = config.quic;
     quic.awaits_proof = true;
     quic.trust_in = std::move(trust_in);
+    quic.source_of = std::move(source_of);
     quic.is_relayed = paths::is_relayed;
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
@@ -66,8 +68,10 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
       ledger_(ledger),
       rng_(rng),
       incarnation_{rng.next()},
-      endpoint_(quic_config(config, [this](const auto& peer, const auto& addr) { return trust_in(peer, addr); }), key,
-                rng, ledger),
+      endpoint_(quic_config(
+                    config, [this](const auto& peer, const auto& addr) { return trust_in(peer, addr); },
+                    [this](const auto& remote) { return source_of(remote); }),
+                key, rng, ledger),
       node_(node::Config{config.mesh, incarnation_, config.recorder, [this](const auto& peer) { return rtt_of(peer); },
                          [this](const auto& peer) { return delivers_to(peer); },
                          [this](const auto& peer) { return links_.source_of(peer); },
@@ -250,9 +254,11 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
 void Stack::Impl::pump(base::TimePoint now) {
     now_ = now;
     run();
+    limit_held_bytes();
     while (auto event = endpoint_.poll_event()) {
         on_event(*event);
         run();
+        limit_held_bytes();
     }
     if (const auto seen = endpoint_.take_observed(); seen && discovery_.connection) {
         if (const auto stats = endpoint_.stats(*discovery_.connection)) note_seen(stats->peer, *seen);

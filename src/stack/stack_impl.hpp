@@ -130,7 +130,9 @@ public:
     std::set<ByteStreamRef> own_streams_;  // Of the node itself, open.
     PeerHistory peer_history_;
     std::map<quic::ConnectionRef, telemetry::Life> app_;
-    std::uint64_t app_dropped_ = 0;  // Incoming ones beyond kAppConnectionsMax.
+    std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
+    std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
+    std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.
     telemetry::LeakLimits leak_limits_;
     TwinSilence silence_;
     std::deque<Event> events_;
@@ -217,6 +219,9 @@ private:
     [[nodiscard]] std::optional<base::Duration> rtt_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::SocketAddr> delivers_to(const base::EndpointId& peer) const;
     [[nodiscard]] quic::Trust trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const;
+    // stack_strangers.cpp
+    [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const;
+    void limit_held_bytes();
     void on_event(quic::Event& event);
     void on_connected(const quic::Connected& event);
     void on_closed(const quic::Closed& event);

@@ -62,6 +62,9 @@ telemetry::Allowances Stack::Impl::allowances() const {
     streams += kStreamsEnding * alive(ledger_, Kind::connection);
     for (const auto& [ref, life] : app_)
         if (const auto stats = endpoint_.stats(ref)) streams += stats->streams_open;
+    // An exchange is over here, and its peer has not read the answer.
+    for (const quic::ConnectionRef ref : endpoint_.connections())
+        if (endpoint_.unacknowledged_answers(ref) > 0) streams += endpoint_.stats(ref)->streams_open;
 
     telemetry::Allowances out;
     out.set(Kind::connection, owned + alive(ledger_, Kind::handshake));

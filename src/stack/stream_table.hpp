@@ -18,6 +18,7 @@
 #include "base/time.hpp"
 #include "quic/endpoint.hpp"
 #include "stack/delivery_effects.hpp"
+#include "stack/held_bytes.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/delivery.hpp"
 
@@ -46,6 +47,11 @@ public:
         return carriers_.contains({connection, stream});
     }
     [[nodiscard]] std::size_t streams() const { return carriers_.size(); }
+    // What was read and not taken yet. What is taken is for the application, or has room in the inbox.
+    void count_held(HeldBytes& out) const {
+        for (const auto& [key, carrier] : carriers_)
+            out[key.first] += carrier.reader.allocated_bytes();
+    }
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const {
         return due_.empty() ? std::nullopt : std::optional(due_.begin()->first);

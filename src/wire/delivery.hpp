@@ -140,6 +140,7 @@ public:
     base::Result<std::optional<DeliveryFrame>> next() { return splitter_.next<DeliveryFrame>(decode_delivery_frame); }
     // True when the stream may end here: no half frame is held.
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
+    [[nodiscard]] std::size_t allocated_bytes() const { return splitter_.allocated_bytes(); }
     // How many frames of later releases were passed over since this was last asked.
     std::size_t take_unknown() { return splitter_.take_unknown(); }
     // The raw bytes behind the last frame of a stream that OpenStream began.

@@ -1,0 +1,52 @@
+#pragma once
+
+// Who gives way when peers together hold too many bytes (strangers.hpp): of the network that holds the most, the host
+// that holds the most, and of its holdings the largest. So many small ones of one attacker cannot push out a large one
+// of somebody else.
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "base/strangers.hpp"
+
+namespace grapevine::base {
+
+template <typename Key>
+class Holdings {
+public:
+    void add(const Key& key, const SocketAddr& source, std::size_t bytes) {
+        const Holding& added = all_.emplace_back(Holding{key, network_of(source), host_of(source), bytes});
+        networks_[added.network] += bytes;
+        hosts_[added.host] += bytes;
+        bytes_ += bytes;
+    }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+    // There is at least one. Takes linear time.
+    Key take_next_to_go() {
+        const auto next = std::ranges::max_element(all_, {}, [this](const Holding& one) {
+            return std::tuple(networks_.at(one.network), hosts_.at(one.host), one.bytes);
+        });
+        const Holding gone = *next;
+        all_.erase(next);
+        networks_[gone.network] -= gone.bytes;
+        hosts_[gone.host] -= gone.bytes;
+        bytes_ -= gone.bytes;
+        return gone.key;
+    }
+
+private:
+    struct Holding {
+        Key key;
+        SocketAddr network, host;
+        std::size_t bytes = 0;
+    };
+    std::vector<Holding> all_;
+    std::map<SocketAddr, std::size_t> networks_, hosts_;
+    std::size_t bytes_ = 0;
+};
+
+}  // namespace grapevine::base

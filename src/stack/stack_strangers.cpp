@@ -1,0 +1,50 @@
+// Limits of base/strangers.hpp that span all parts of a stack.
+
+#include "base/holdings.hpp"
+#include "paths/relay_addrs.hpp"
+#include "stack/stack_impl.hpp"
+
+namespace grapevine::stack {
+
+namespace {
+
+// Counting takes a look at every stream, so it is done only after so many bytes have come or gone.
+constexpr std::uint64_t kCountHeldEvery = base::strangers::kHeldBytesMax / 8;
+
+}  // namespace
+
+base::SocketAddr Stack::Impl::source_of(const base::SocketAddr& remote) const {
+    const paths::RelayedPeer* client = paths::is_relayed(remote) ? node_.relay_addrs().find(remote) : nullptr;
+    if (client == nullptr) return remote;
+    const bool is_member = config_.mesh && node_.is_member(client->peer);
+    return paths::source_behind(client->relay, is_member ? paths::RelayClient::member : paths::RelayClient::stranger);
+}
+
+// The owners of the connections that are closed hear of that as of any other end.
+void Stack::Impl::limit_held_bytes() {
+    const std::uint64_t moved = endpoint_.counters().bytes_received + endpoint_.counters().stream_bytes_written +
+                                links_.counters().bytes_sent + deliveries_.counters().bytes_sent +
+                                (sessions_ ? sessions_->counters().bytes_sent : 0);
+    if (moved - moved_when_counted_ < kCountHeldEvery) return;
+    moved_when_counted_ = moved;
+    HeldBytes held;
+    links_.count_held(held);
+    if (sessions_) sessions_->count_held(held);
+    deliveries_.count_held(held);
+    byte_streams_.count_held(held);
+    payload_streams_.count_held(held);
+    base::Holdings<quic::ConnectionRef> holdings;
+    for (const auto& [connection, bytes] : held) {
+        const auto stats = bytes == 0 ? std::nullopt : endpoint_.stats(connection);
+        if (!stats) continue;  // It may be closed already.
+        holdings.add(connection, source_of(stats->remote), bytes - byte_streams_.unacknowledged_answers(connection));
+    }
+    while (holdings.bytes() > base::strangers::kHeldBytesMax + node_.reply_bytes()) {
+        const quic::ConnectionRef connection = holdings.take_next_to_go();
+        ++dropped_unread_;
+        endpoint_.fine(connection, now_);
+        endpoint_.close(connection, kCloseViolation, "too much is unread", now_);
+    }
+}
+
+}  // namespace grapevine::stack
