@@ -27,7 +27,7 @@ def trial(demo, name, seed, control):
     for choice in range(seed, seed + 16_000, 1000):
         printed = demo.json_lines('chaos', 'run', name, '--seed', choice, *(['--control'] if control else []))
         result = printed[0] if printed else {'verdict': 'error', 'why': 'the command printed no result'}
-        if result['verdict'] != 'skipped':
+        if result['verdict'] != 'skipped' or not name.startswith('relay-'):
             break
     return result
 

@@ -132,7 +132,11 @@ function(grapevine_fuzz_smoke target source)
     if(NOT IS_DIRECTORY "${corpus}")
         set(corpus "")
     endif()
-    add_test(NAME ${target} COMMAND ${target} --runs ${GRAPEVINE_FUZZ_SMOKE_RUNS} --seed 1 ${corpus}
+    set(runs ${GRAPEVINE_FUZZ_SMOKE_RUNS})
+    if(stem STREQUAL "whole_node_fuzz")  # Each input makes handshakes.
+        math(EXPR runs "${runs} / 10")
+    endif()
+    add_test(NAME ${target} COMMAND ${target} --runs ${runs} --seed 1 ${corpus}
         WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
     set(timeout 120)
     if(GRAPEVINE_SANITIZE)

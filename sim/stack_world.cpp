@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "base/strangers.hpp"
 #include "paths/relay_addrs.hpp"
 
 namespace grapevine::sim {
@@ -18,6 +19,10 @@ constexpr wire::Release kSimulatedRelease{{0, 3, 0}};
 void StackWorld::boot(std::size_t node) {
     if (stacks_.size() <= node) stacks_.resize(node + 1);
     Machine& m = machine(node);
+    if (const auto one = hostiles_.find(node); one != hostiles_.end()) {
+        one->second.process = std::make_unique<HostilePeer>(*one->second.campaign, m.key, m.addr, *m.ledger);
+        return;
+    }
     stack::Config config;
     config.mesh = mesh_config(node);
     if (config.mesh) config.mesh->release = kSimulatedRelease;
@@ -36,6 +41,32 @@ void StackWorld::boot(std::size_t node) {
 
 void StackWorld::destroy(std::size_t node) {
     stacks_[node].reset();
+    if (hostiles_.contains(node)) hostiles_[node].process.reset();
+}
+
+std::size_t StackWorld::add_hostile(Campaign& campaign, const base::SocketAddr& address) {
+    NodeSpec spec;
+    spec.address = address;
+    const std::size_t node = add(std::move(spec));
+    hostiles_[node].campaign = &campaign;
+    third_parties_.insert(base::host_of(campaign.third_party));
+    start(node);
+    return node;
+}
+
+HostilePeer* StackWorld::hostile(std::size_t node) {
+    const auto found = hostiles_.find(node);
+    return found == hostiles_.end() ? nullptr : found->second.process.get();
+}
+
+bool StackWorld::is_hostile(const base::EndpointId& id) const {
+    const auto node = hostiles_.empty() ? std::nullopt : find(id);
+    return node && hostiles_.contains(*node);
+}
+
+std::uint64_t StackWorld::reflected(std::size_t node) const {
+    const auto found = reflected_.find(node);
+    return found == reflected_.end() ? 0 : found->second;
 }
 
 void StackWorld::say_goodbye(std::size_t node) {
@@ -65,11 +96,14 @@ std::vector<node::Figure> StackWorld::figures(std::size_t node) const {
 }
 
 std::optional<base::TimePoint> StackWorld::deadline(std::size_t node) const {
-    return stacks_[node]->next_deadline();
+    return stacks_[node] ? stacks_[node]->next_deadline() : hostiles_.at(node).process->endpoint.next_deadline();
 }
 
 void StackWorld::take_deadline(std::size_t node) {
-    stacks_[node]->on_deadline(now());
+    if (HostilePeer* peer = hostile(node))
+        peer->endpoint.on_deadline(now());
+    else
+        stacks_[node]->on_deadline(now());
     settle(node);
 }
 
@@ -77,6 +111,10 @@ void StackWorld::take(std::size_t node, Packet& packet) {
     const auto& body = std::get<DatagramBody>(packet.body);
     // An address that the machine no longer has.
     if (!body.relay && listener_at(body.to) != node) return;
+    if (HostilePeer* peer = hostile(node)) {
+        if (!body.relay) peer->on_datagram(body.from, body.payload, now());
+        return settle(node);
+    }
     quic::ReceivedDatagram datagram;
     datagram.local = body.to;
     datagram.remote =
@@ -112,6 +150,8 @@ void StackWorld::weigh(std::size_t node, std::size_t events, std::size_t datagra
 }
 
 void StackWorld::settle(std::size_t node) {
+    if (HostilePeer* peer = hostile(node))
+        return peer->flush(now(), [&](const quic::Transmit& batch) { send_batch(node, batch); });
     stack::Stack& stack = *stacks_[node];
     const std::uint64_t sent = machine(node).counters.sent;
     std::size_t events = 0;
@@ -132,6 +172,9 @@ void StackWorld::settle(std::size_t node) {
                 [](stack::ByteStreamEvent&) {},
                 [](stack::AppEvent&) {},
                 [&](stack::LimitExceeded& e) {
+                    const bool of_peers =
+                        e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
+                    if (of_peers && !hostiles_.empty()) return;
                     fault("node " + std::to_string(node) + " broke a law of its ledger: " + telemetry::describe(e));
                 },
                 [](stack::LimitKept&) {},
@@ -174,7 +217,8 @@ void StackWorld::lose(std::size_t node, std::size_t bytes) {
 void StackWorld::send_batch(std::size_t node, const quic::Transmit& batch) {
     if (paths::is_relayed(batch.remote)) return send_relayed(node, batch);
     base::SocketAddr from = machine(node).addr;
-    if (stacks_[node]->side_ports().contains(batch.local.port)) from.port = batch.local.port;
+    if (stacks_[node] && stacks_[node]->side_ports().contains(batch.local.port)) from.port = batch.local.port;
+    if (third_parties_.contains(base::host_of(batch.remote))) reflected_[node] += batch.payload.size();
     const auto way = middleboxes_.depart(node, from, batch.remote, now());
     for_each_datagram(batch, [&](base::ByteView bytes) {
         if (!way) return lose(node, bytes.size());
@@ -251,7 +295,7 @@ void StackWorld::take_own(OwnEvent& event) {
     const bool is_relay = std::holds_alternative<RelayChanged>(event.what);
     if (is_relay && power(event.node) == Power::paused)
         return schedule(now() + kRelayClosedNotice, {event.node, event.node, 0, RelayChanged{}});
-    if (power(event.node) != Power::running) return;
+    if (power(event.node) != Power::running || hostiles_.contains(event.node)) return;
     if (is_relay)
         choose_home(event.node);
     else if (const auto* answer = std::get_if<NobodyThere>(&event.what))

@@ -11,8 +11,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
+#include "sim/hostile_peer.hpp"
 #include "sim/middleboxes.hpp"
 #include "sim/virtual_world.hpp"
 #include "stack/stack.hpp"
@@ -56,6 +58,14 @@ public:
     void on_event(std::function<void(std::size_t node, const stack::Event&)> listener) {
         listen_ = std::move(listener);
     }
+    // Makes and starts a machine that runs a HostilePeer instead of a node, and gives its number. The campaign outlives
+    // the process. From then on a ledger's alarm about uninvited connections is true, and no fault.
+    std::size_t add_hostile(Campaign& campaign, const base::SocketAddr& address);
+    // Null: the machine is honest, or off. After calls on it, turn() is due.
+    [[nodiscard]] HostilePeer* hostile(std::size_t node);
+    [[nodiscard]] bool is_hostile(const base::EndpointId& id) const;
+    // Bytes that a machine has sent to the third party of any campaign.
+    [[nodiscard]] std::uint64_t reflected(std::size_t node) const;
     // The most that any node did in one instant.
     [[nodiscard]] const Effort& hardest() const { return hardest_; }
 
@@ -86,6 +96,13 @@ private:
     Middleboxes middleboxes_;
     std::vector<std::unique_ptr<stack::Stack>> stacks_;
     std::map<std::size_t, std::size_t> homes_;  // Relays by node, where it is not the first choice.
+    struct Hostile {
+        Campaign* campaign = nullptr;
+        std::unique_ptr<HostilePeer> process;
+    };
+    std::map<std::size_t, Hostile> hostiles_;
+    std::set<base::SocketAddr> third_parties_;  // Hosts.
+    std::map<std::size_t, std::uint64_t> reflected_;
     std::vector<Effort> efforts_;
     Effort hardest_;
     std::function<void(std::size_t, stack::Config&)> configure_;

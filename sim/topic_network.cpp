@@ -145,7 +145,8 @@ void TopicNetwork::take(std::size_t index, Lost& lost) {
 
 void TopicNetwork::take(std::size_t index, Arrival& arrival) {
     Node& node = nodes_[index];
-    if (!node.topic || node.life != arrival.life) return;
+    if (!node.runs || node.life != arrival.life) return;
+    if (!node.topic) return owner_.on_message(index, arrival.from, arrival.message);
     note(arrival.from << 8U | arrival.message.index());
     node::TopicEffects effects;
     node.topic->on_message(nodes_[arrival.from].id, std::move(arrival.message), now_, effects);

@@ -11,7 +11,7 @@
 //  3. Nobody says goodbye for a process that is stopped: its peers notice after `death_noticed`, or at their next
 //     message if it runs again by then (a reset). A first message to a node that does not run fails after a round trip
 //     (the port is closed), one to an id that nobody has after `dial_fails`.
-//  4. A node that runs but is not in the topic ignores what comes.
+//  4. A node that runs but is not in the topic leaves what comes to its owner, who ignores it as a rule.
 //
 // Bytes are those of wire/gossip.hpp: each message as encoded with the length before it, and for each connection and
 // direction the header of the stream. QUIC, UDP and IP are not in them; `datagrams` counts what would carry them:
@@ -68,6 +68,8 @@ public:
     virtual void on_delivered(std::size_t node, const broadcast::Deliver& message) = 0;
     virtual void on_neighbor_up(std::size_t node, const base::EndpointId& peer) = 0;
     virtual void on_neighbor_down(std::size_t node, const base::EndpointId& peer) = 0;
+    // Rule 4.
+    virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::TopicMessage& /*message*/) {}
     // The owner's own deadline for this node; after on_deadline it lies in the future.
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;
     virtual void on_deadline(std::size_t node) = 0;
@@ -89,6 +91,8 @@ public:
     void leave(std::size_t node);
     // Not for a node that is not in the topic.
     base::Result<broadcast::Receipt> broadcast(std::size_t node, base::Bytes content);
+    // For the owner of a node that runs and is not in the topic.
+    void send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message);
     // The owner's deadline may be another one.
     void reschedule(std::size_t node);
 
@@ -163,7 +167,6 @@ private:
     // Carries out what the topic asked for, and keeps for notify() what it said.
     void apply(std::size_t node, node::TopicEffects& effects);
     void notify();
-    void send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message);
     void charge(std::size_t from, std::size_t to, Link& link, const wire::TopicMessage& message);
     void disconnect(std::size_t from, const base::EndpointId& peer);
     void fail(std::size_t from, const base::EndpointId& peer, std::uint64_t generation, base::Duration after);

@@ -65,8 +65,8 @@ World::World(const NetworkConfig& network, std::uint64_t seed) : network_(networ
 
 std::size_t World::add(NodeSpec spec) {
     const std::size_t node = machines_.size();
-    Machine machine{
-        std::move(spec), make_key(rng_), make_addr(node, 4433), {}, {}, 0, {}, {}, {}, {}, {}, {}, 0, {}, {}};
+    const base::SocketAddr addr = spec.address.value_or(make_addr(node, 4433));
+    Machine machine{std::move(spec), make_key(rng_), addr, {}, {}, 0, {}, {}, {}, {}, {}, {}, 0, {}, {}};
     machine.clock = std::make_unique<Clock>(*this, machine.spec.clock_skew);
     by_id_.emplace(machine.key.id(), node);
     by_addr_.emplace(machine.addr, node);

@@ -48,8 +48,9 @@ struct NodeSpec {
     std::string type = "broker";
     std::vector<std::size_t> seeds;  // Of the mesh, and of the application's topic.
     std::optional<base::TopicId> topic;
-    base::Duration clock_skew{};              // Its wall clock is this far ahead.
-    std::optional<base::Duration> staleness;  // Of the mesh; absent: the default.
+    base::Duration clock_skew{};                // Its wall clock is this far ahead.
+    std::optional<base::Duration> staleness;    // Of the mesh; absent: the default.
+    std::optional<base::SocketAddr> address{};  // Absent: one in 10.0.0.0/8, by its number.
 };
 
 enum class Power : std::uint8_t { off, running, paused };

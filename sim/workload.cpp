@@ -110,10 +110,10 @@ std::vector<std::string> Workload::meshes() const {
     return names;
 }
 
-base::Bytes Workload::ticket_of(std::size_t node, std::uint64_t serial, wire::AdmissionUse use) const {
+base::Bytes Workload::ticket_of(const base::EndpointId& id, std::uint64_t serial, wire::AdmissionUse use) const {
     wire::AdmissionTicket ticket;
     ticket.mesh = "mesh2";
-    ticket.node = world_.id(node);
+    ticket.node = id;
     ticket.use = use;
     ticket.expires_unix_s = kWallClockStart / 1000 + kTicketLifeS;
     ticket.serial = serial;
@@ -136,9 +136,9 @@ void Workload::configure(std::size_t node, stack::Config& config) {
             if (members_[other].is_fixed && other != node) mesh.fabric_seeds.push_back(world_.addr(other));
     if (own.mesh == "mesh2") {
         mesh.admission.authority = authority_.id();
-        mesh.admission.ticket = ticket_of(node, own.serial, wire::AdmissionUse::member);
+        mesh.admission.ticket = ticket_of(world_.id(node), own.serial, wire::AdmissionUse::member);
     } else if (node % 2 == 0) {
-        mesh.admission.visits["mesh2"] = ticket_of(node, 1'000'000 + node, wire::AdmissionUse::visitor);
+        mesh.admission.visits["mesh2"] = ticket_of(world_.id(node), 1'000'000 + node, wire::AdmissionUse::visitor);
     }
 }
 
@@ -247,6 +247,7 @@ WorkloadReport Workload::run() {
         if (!judge_.findings().empty()) break;
     }
     if (judge_.findings().empty()) calm();
+    check_reflection();
     world_.stop_all();
     report_.findings = judge_.findings();
     report_.findings.insert(report_.findings.end(), world_.faults().begin(), world_.faults().end());

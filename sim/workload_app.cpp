@@ -28,15 +28,21 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
     const Life self = life(node);
     std::visit(Overloaded{
                    [&](const stack::Left&) { judge_.on_left(self, now()); },
+                   [&](const node::DirectoryChanged& e) {
+                       const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
+                       if (is_siege_watched_ && is_lost && !world_.is_hostile(e.id))
+                           judge_.find(to_text(self) + " takes " + e.name + " for dead, which only was attacked");
+                   },
                    [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
                    [&](const stack::FabricReport& e) {
                        if (const auto* done = std::get_if<fabric::Done>(&e))
                            judge_.end(Promise::question, self, done->question.value, now());
-                       if (const auto* lied = std::get_if<fabric::Lied>(&e))
+                       if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
                            judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
                    },
                    [&](const stack::WatchReport& e) {
-                       if (const auto* lied = std::get_if<node::WatchLied>(&e))
+                       if (const auto* lied = std::get_if<node::WatchLied>(&e);
+                           lied && !world_.is_hostile(lied->gateway))
                            judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
                    },
                    [&](const stack::DeliveryReport& e) { hear(node, e); },
@@ -69,13 +75,17 @@ void Workload::hear(std::size_t node, const stack::DeliveryReport& report) {
 
 // Most handlers are prompt, some are slow, some fail, some refuse and some never answer.
 void Workload::handle(std::size_t node, const delivery::Handle& handle) {
-    judge_.handled(life(node), handle);
+    if (!world_.is_hostile(handle.from)) judge_.handled(life(node), handle);
     ++app(node).handed;
     base::Rng rng(mix(word_of(handle.from), mix(handle.message.incarnation.value, handle.message.sequence.value)));
     const std::uint64_t roll = is_calm_ ? 99 : rng.below(100);
     if (roll < 4) return;
     const base::Duration delay = roll < 20 ? rng.between(1ms, 4s) : base::Duration{};
-    const Verdict verdict = roll < 25 ? Verdict::failed : roll < 30 ? Verdict::refused : Verdict::done;
+    const bool is_unwanted = handle.kind == delivery::MessageKind::stream && world_.is_hostile(handle.from);
+    const Verdict verdict = is_unwanted ? Verdict::refused
+                            : roll < 25 ? Verdict::failed
+                            : roll < 30 ? Verdict::refused
+                                        : Verdict::done;
     later(delay, node, [this, node, handle, verdict] { answer(node, handle, verdict); });
 }
 
@@ -159,6 +169,7 @@ void Workload::hear(std::size_t node, const stack::PublicationReport& report) {
     if (std::holds_alternative<delivery::PublishRoom>(report)) return;
     const auto* missed = std::get_if<delivery::Missed>(&report);
     const delivery::Announcement& what = missed != nullptr ? missed->what : std::get<delivery::Published>(report).what;
+    if (world_.is_hostile(what.author)) return;
     const std::string who = to_text(life(node)) + ": publication " + std::to_string(what.number);
     const auto known = published_.find({what.author, what.number});
     if (known == published_.end()) return judge_.find(who + " was published by nobody");

@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 constexpr base::Duration kServiceMax = 15s;  // For a request and a publication in a healed mesh.
 // Where a gateway was is answered from caches for 30 s (fabric/question.hpp), and then it is dialled.
 constexpr base::Duration kWatchMax = 45s;
+// A false gateway that was heard first keeps the name of a mesh until its summary is stale; then comes a refresh.
+constexpr base::Duration kWatchAfterLiesMax = 5min;
 constexpr base::Duration kSilence = 8s;           // Ends a session.
 constexpr base::Duration kLostMax = 40s;          // For a message of which nothing is heard so long.
 constexpr base::Duration kPromisesMax = 62s;      // No promise with a time is longer.
@@ -31,9 +33,10 @@ std::string text_of(const std::set<std::size_t>& nodes) {
 std::string Workload::wrong_in_directory(std::size_t node) {
     std::set<std::size_t> known;
     for (const auto& row : stack(node).node().directory(now())) {
+        if (world_.is_hostile(row.id)) continue;
         const auto other = world_.find(row.id);
         if (!other) return "node " + std::to_string(node) + " knows a node that there is not";
-        if (!row.suspected_by.empty())
+        if (!std::ranges::all_of(row.suspected_by, [&](const auto& by) { return world_.is_hostile(by); }))
             return "node " + std::to_string(node) + " suspects node " + std::to_string(*other);
         known.insert(*other);
     }
@@ -52,6 +55,7 @@ std::string Workload::wrong_in_overlay() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_running(node)) continue;
         for (const auto& row : stack(node).neighbors(now())) {
+            if (world_.is_hostile(row.id)) continue;
             const auto other = world_.find(row.id);
             if (!other || !is_running(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
             links[node].insert(*other);
@@ -92,6 +96,7 @@ void Workload::calm() {
         world_.network().slow(node, {}, 0);
     faults_.revert_all();
     repair_middleboxes();
+    end_short_attacks();
     // Who was to come back does so; where all begin to look, somebody must be.
     run_to(now() + 6s);
     for (std::size_t node = 0; node < size(); ++node)
@@ -111,6 +116,7 @@ void Workload::calm() {
         judge_.find("after " + std::to_string(kHealMax / 1s) + " s of calm, " + wrong);
     report_.healed = now() - began;
     judge_.on_well(now());
+    if (judge_.findings().empty()) check_siege();
     if (judge_.findings().empty()) check_service();
     if (judge_.findings().empty()) check_publications();
     if (judge_.findings().empty()) check_watch();
@@ -226,12 +232,14 @@ void Workload::check_watch() {
     const auto is_right = [&] {
         std::set<std::size_t> seen, members;
         for (const auto& row : stack(watcher).node().watched("mesh1", now()))
-            seen.insert(world_.find(row.id).value_or(size()));
+            if (!world_.is_hostile(row.id)) seen.insert(world_.find(row.id).value_or(size()));
         for (std::size_t node = 0; node < size(); ++node)
             if (is_running(node) && members_[node].mesh == "mesh1") members.insert(node);
         return seen == members;
     };
-    if (!run_until(is_right, kWatchMax))
+    const bool has_heard_lies =
+        std::ranges::any_of(campaigns_, [](const Campaign& one) { return one.attack->endured == Endured::afterwards; });
+    if (!run_until(is_right, has_heard_lies ? kWatchAfterLiesMax : kWatchMax))
         judge_.find(
             to_text(life(watcher)) + " watches mesh1 and does not see it as it is: " +
             (stack(watcher).node().watch_sources().empty() ? "" : stack(watcher).node().watch_sources().front().text));

@@ -77,7 +77,7 @@ void Workload::keep_files(std::size_t node) {
 
 void Workload::renew_ticket(std::size_t node) {
     members_[node].serial = new_serial();
-    const base::Bytes ticket = ticket_of(node, members_[node].serial, wire::AdmissionUse::member);
+    const base::Bytes ticket = ticket_of(world_.id(node), members_[node].serial, wire::AdmissionUse::member);
     const auto status = members_[node].serial % 2 == 0 ? stack(node).set_admission(authority_.id(), ticket, now())
                                                        : stack(node).take_ticket(*wire::open_ticket(ticket), now());
     if (!status) judge_.find(to_text(life(node)) + " does not take its new ticket: " + status.error().message);

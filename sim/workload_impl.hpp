@@ -1,8 +1,8 @@
 #pragma once
 
 // The inside of a workload: the nodes with what their applications have under way, and the tasks that follow from what
-// they hear. Operations are in workload_delivery.cpp, workload_mesh.cpp, workload_links.cpp, workload_faults.cpp and
-// workload_middleboxes.cpp.
+// they hear. Operations are in workload_delivery.cpp, workload_mesh.cpp, workload_links.cpp, workload_faults.cpp,
+// workload_middleboxes.cpp and workload_attacks.cpp.
 
 #include <cstdint>
 #include <deque>
@@ -62,6 +62,15 @@ struct Member {
     App app;
 };
 
+// How an attack is made.
+struct Assault {
+    const Attack* attack = nullptr;
+    std::size_t keys = 1;
+    std::size_t acts_per_second = 1;       // Of all keys together.
+    bool has_tickets = false;              // For the closed mesh.
+    std::optional<base::Duration> length;  // Absent: until the end.
+};
+
 class Workload {
 public:
     Workload(const WorkloadOptions& options, const WorkloadHooks& hooks);
@@ -91,10 +100,12 @@ public:
     void leave(std::size_t node);
     // `targets`: as WorldFaults has them.
     void hurt(const chaos::Fault& fault, std::vector<std::size_t> targets, base::Duration length);
+    // On the mesh of `node`. False: one that lasts until the end is under way, and so would this one.
+    bool assault(std::size_t node, const Assault& how, base::Rng& rng);
     void renew_ticket(std::size_t node);
     std::uint64_t new_serial() { return ++serials_; }
     // Signed by the authority of the closed mesh.
-    [[nodiscard]] base::Bytes ticket_of(std::size_t node, std::uint64_t serial, wire::AdmissionUse use) const;
+    [[nodiscard]] base::Bytes ticket_of(const base::EndpointId& id, std::uint64_t serial, wire::AdmissionUse use) const;
     [[nodiscard]] base::Bytes revocations(std::uint64_t serial);
     [[nodiscard]] const base::EndpointId& authority() const { return authority_.id(); }
 
@@ -141,6 +152,12 @@ private:
     void on_flow(std::size_t node, const quic::StreamData& data);
     void greet(std::size_t node, const quic::Connected& connected);
 
+    // workload_attacks.cpp
+    void keep_attacking(std::size_t machine, base::Duration every);
+    void end_short_attacks();
+    void check_siege();
+    void check_reflection();
+
     // workload_calm.cpp
     void calm();
     [[nodiscard]] bool is_healed(std::string* why);
@@ -157,6 +174,7 @@ private:
     WorkloadOptions options_;
     WorkloadHooks hooks_;
     base::Rng rng_;
+    std::deque<Campaign> campaigns_;  // Their peers live in the world.
     StackWorld world_;
     WorkloadJudge judge_;
     base::SecretKey authority_;
@@ -170,6 +188,8 @@ private:
     std::map<std::pair<base::EndpointId, std::uint64_t>, std::pair<std::uint64_t, std::size_t>> published_;
     std::size_t doing_ = 0;
     bool is_calm_ = false;
+    std::set<std::size_t> besiegers_;  // Machines that attack until the end.
+    bool is_siege_watched_ = false;    // Nothing but they is at work.
     WorkloadReport report_;
 };
 

@@ -53,8 +53,10 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     for (const auto& row : stack.node().watched(w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1", now))
         expect(row.mesh != w.member(node).mesh, "it watches its own mesh as another one");
     const std::vector<std::string> meshes = w.meshes();
+    const bool was_attacked = w.world().size() > w.size();  // Anybody may found a mesh in an open fabric.
     for (const std::string& mesh : stack.node().known_meshes())
-        expect(std::find(meshes.begin(), meshes.end(), mesh) != meshes.end(), "it knows a mesh that there is not");
+        expect(was_attacked || std::find(meshes.begin(), meshes.end(), mesh) != meshes.end(),
+               "it knows a mesh that there is not");
     for (const auto& known : stack.node().known_peers(now).members)
         expect(known.addr.id != stack.id(), "it keeps itself among the peers to look for");
     for (const auto& seed : stack.seeds(now))
@@ -69,7 +71,8 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     (void)stack.node().cache(now);
     (void)stack.node().watch_sources();
     expect(!stack.figures().empty() && !stack.metrics(now).empty(), "it has no figures");
-    expect(stack.leak_limits().broken() == 0, "a law of its ledger is broken");
+    // Attackers make true alarms about their connections; the world judges all others.
+    expect(was_attacked || stack.leak_limits().broken() == 0, "a law of its ledger is broken");
     expect(w.world().figure(node, "delivery.handed_over") == w.app(node).handed,
            "its counters say that its handlers were given something else than they were");
     return std::to_string(rows.size()) + " members";

@@ -57,6 +57,7 @@ constexpr std::array kOperations{
     Operation{"lose", 2, operation::lose, "", Purpose::harm},
     Operation{"restart_router", 1, operation::restart_router, "", Purpose::harm},
     Operation{"block_udp", 1, operation::block_udp, "", Purpose::harm},
+    Operation{"attack", 1, operation::attack, "", Purpose::harm},
 };
 
 constexpr std::array kOtherwise{

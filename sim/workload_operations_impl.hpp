@@ -48,6 +48,9 @@ std::string block(Workload& w, std::size_t node, base::Rng& rng);
 std::string slow(Workload& w, std::size_t node, base::Rng& rng);
 std::string lose(Workload& w, std::size_t node, base::Rng& rng);
 
+// workload_attacks.cpp
+std::string attack(Workload& w, std::size_t node, base::Rng& rng);
+
 // workload_middleboxes.cpp
 std::string restart_router(Workload& w, std::size_t node, base::Rng& rng);
 std::string block_udp(Workload& w, std::size_t node, base::Rng& rng);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Nine real processes under the attacks of tests/attacks.py: they stay a mesh, and say what they refused."""
 
+import json
 import sys
 
 import attacks
@@ -14,6 +15,7 @@ REFUSED = {
     "eclipse": "gossip.evictions",
     "accuse": "directory.refused.no_standing",
     "unread": "mesh.dropped_unread",
+    "gaps": "quic.dropped_gaps",
 }
 
 
@@ -21,16 +23,45 @@ def case_of(attack):
     def case(home):
         result = attacks.measure(home, attack, seconds=10)
         figures = result.pop("figures")
-        assert figures[REFUSED[attack]] > 0, result
+        assert figures[0][REFUSED[attack]] > 0, result
         assert (result["members"], result["false_deaths"]) == (attacks.NODES, 0), result
         assert result["join_s"] is not None, result
-        # Beside neighbours that pass nothing on, a node sometimes misses a few (docs/security.md). An eclipsed one has none.
-        fewest = attacks.PUBLICATIONS // 2 if attack in ("eclipse", "accuse") else attacks.PUBLICATIONS
-        assert result["publications"] >= fewest, result
+        assert result["publications"] == attacks.PUBLICATIONS, result
         assert result["amplification"] <= 3, result
     case.__name__ = attack
     return case
 
 
+def a_key_with_the_same_digits_gets_no_message(home):
+    """The ids of the keys 827 and 1547 both begin with e7a0b0."""
+    name = "m1.broker.e7a0b0"
+
+    def start(folder, *seeds, key=None):
+        (home / folder).mkdir(mode=0o700)
+        if key:
+            (home / folder / "key").touch(mode=0o600)
+            (home / folder / "key").write_text(f"{key:064x}\n")
+        return cli.Program(home, "node", "--mesh", "m1", "--type", "broker", "--bind", "127.0.0.1:0", "--data-dir", home / folder,
+                           *seeds, env={"MESH_STALENESS_MS": "6000"})
+
+    def send(folder):
+        return cli.run(home, "send", "--data-dir", home / folder, "--timeout", "1s", name, "secret")
+
+    def tombstones(folder):
+        return json.loads(cli.run(home, "status", "--json", "--data-dir", home / folder)[1])["ledger"]["tombstone"]["alive"]
+
+    with start("sender") as sender:
+        seed = ("--seed", sender.event("ready")["ticket"])
+        with start("honest", *seed, key=827) as honest:
+            cli.wait_until(lambda: send("sender")[0] == 0, 30, "the honest node gets a message")
+            honest.end()
+        with start("stranger", *seed, key=1547), start("newcomer", *seed):
+            cli.wait_until(lambda: send("newcomer")[0] == 0, 30, "for who never used the name, it means the stranger")
+
+            cli.wait_until(lambda: tombstones("sender") == 0, 30, "the sender's directory has forgotten the honest node")
+            code, _, err = send("sender")
+            assert code != 0 and "fits several nodes" in err, (code, err)
+
+
 if __name__ == "__main__":
-    sys.exit(cli.main([case_of(attack) for attack in REFUSED]))
+    sys.exit(cli.main([case_of(attack) for attack in REFUSED] + [a_key_with_the_same_digits_gets_no_message]))

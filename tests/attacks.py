@@ -33,10 +33,17 @@ ATTACKS = {
     "silent-mesh": (160, 200, True),
     "half-open": (100, 300, True),
     "reflect": (1, 20, False),
+    "punch": (1, 20, False),
     "eclipse": (64, 64, False),
     "accuse": (20, 300, False),
     "forge": (20, 300, False),
+    "announce": (20, 30, False),
+    "replay": (20, 100, False),
     "unread": (240, 60, False),
+    "unread-replies": (24, 20, False),
+    "unread-gossip": (2, 20, False),
+    "gaps": (24, 100, False),
+    "garble": (20, 100, False),
 }
 
 
@@ -49,6 +56,7 @@ class Node(cli.Program):
         self.ready = self.event("ready")
 
     def ask(self, request):
+        assert self.proc.poll() is None, f"a node has ended with {self.proc.returncode}: {self.errors()[-2000:]}"
         with socket.socket(socket.AF_UNIX) as line:
             line.settimeout(30)
             line.connect(str(self.folder / "control.sock"))
@@ -155,6 +163,13 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
         logs = [watch(stack, node) for node in nodes]
         cli.wait_until(lambda: time.monotonic() - nodes[-1].began > SETTLED_S, 30, "the links have lasted")
 
+        def fewest_publications():
+            return min(node.figures()["publications.fetched"] for node in nodes if node is not nodes[4]) - 1
+
+        # This is what unread-replies asks for. And only an author that has published before is safe from announce.
+        cli.run(home, "publish", "--data-dir", nodes[4].folder, "x" * 60 * 1024)
+        cli.wait_until(lambda: fewest_publications() == 0, 30, "the first publication arrives")
+
         third = stack.enter_context(ThirdParty())
         attacker = stack.enter_context(cli.Program(
             home, attack, "m1", keys * strength, rate * strength, networks, 600, f"{third.host}:{third.port}",
@@ -175,9 +190,6 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
             wait_for(0.5 + number / PUBLICATIONS / 2)
             cli.run(home, "publish", "--data-dir", nodes[4].folder, f"number {number}")
 
-        def fewest_publications():
-            return min(node.figures()["publications.fetched"] for node in nodes if node is not nodes[4])
-
         holds_within(20, lambda: fewest_publications() >= PUBLICATIONS)
         took = time.monotonic() - began
         result = {
@@ -185,8 +197,8 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
             "members": min(len(node.members() & honest) for node in nodes),
             "false_deaths": sum(event["id"] in honest for log in logs for event in events(log, "died")),
             "peak_mb": max(node.peak_mb() for node in nodes),
-            "cores": max((node.cpu_s() - before) / took for node, before in zip(nodes, cpu_before)),
-            "figures": nodes[0].figures(),
+            "cores": max((node.cpu_s() - cpu) / took for node, cpu in zip(nodes, cpu_before)),
+            "figures": [node.figures() for node in nodes],
         }
         attacker.end()
         last = attacker.event("ended")

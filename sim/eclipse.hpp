@@ -1,0 +1,37 @@
+#pragma once
+
+// Which share of hostile keys an overlay endures: one gossip topic (topic_network.hpp) under an eclipse attack.
+//
+// Each honest node has a network of its own. A hostile key passes no broadcast on, takes any number of neighbours,
+// offers itself to every newcomer of which it hears, names only hostile keys when it is asked for peers, and joins a
+// random honest node again and again. Nodes of a mesh also look for honest neighbours in their directory
+// (node/node.hpp, rule 9); these do not, so they are no better off than a mesh.
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/time.hpp"
+
+namespace grapevine::sim {
+
+struct EclipseOptions {
+    std::size_t honest = 100;                                     // At least 2.
+    base::Duration arrive_every = std::chrono::milliseconds(10);  // Of honest nodes, before the attack.
+    std::size_t hostile = 0;
+    std::size_t networks = 1;                              // Over which the hostile keys are spread. At least 1.
+    base::Duration join_every = std::chrono::seconds(10);  // Of each hostile key.
+    std::vector<base::Duration> looks;                     // Ascending, since the attack began.
+    std::uint64_t seed = 1;
+};
+
+// At one look.
+struct EclipseFigures {
+    double reached = 0;          // Share of the other honest nodes that a broadcast reaches; the mean of twenty.
+    double hostile_places = 0;   // Share of the places in the active views of honest nodes.
+    std::uint16_t last_hop = 0;  // The most hops that one of the broadcasts took.
+};
+
+std::vector<EclipseFigures> run_eclipse(const EclipseOptions& options);
+
+}  // namespace grapevine::sim
