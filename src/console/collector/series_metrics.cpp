@@ -17,7 +17,7 @@ namespace json = boost::json;
 constexpr std::int64_t kSum = 1;  // Kinds as the store has them; 0 is a gauge.
 constexpr std::int64_t kHistogram = 2;
 
-constexpr const char* kSql =
+constexpr const char* kSeriesSql =
     "SELECT s.metric, s.kind, s.monotonic, s.description, r.mesh, r.service, r.node, r.instance, s.attributes, s.value,"
     " s.bounds, s.buckets FROM series s LEFT JOIN resources r ON r.id = s.resource WHERE s.last_ms >= ?"
     " ORDER BY s.last_ms DESC LIMIT ?";
@@ -75,7 +75,7 @@ base::Status add_series(OpenMetrics& out, Store& store, base::WallTime now) {
     store.database().limit_time(Queries::kTimeMax);
     const std::int64_t all = store.database().integer("SELECT COUNT(*) FROM series WHERE last_ms >= ?", {since});
     out.leave_out(static_cast<std::uint64_t>(std::max(all - kSeriesMax, std::int64_t{0})));
-    Rows rows = store.database().query(kSql, {since, kSeriesMax});
+    Rows rows = store.database().query(kSeriesSql, {since, kSeriesMax});
     while (rows.next())
         add_row(out, rows);
     return rows.status();

@@ -174,15 +174,15 @@ void RelayLinks::update() {
 }
 
 relay::RelayCandidate RelayLinks::view_of(const Candidate& candidate) const {
-    using State = relay::RelayCandidate::State;
-    relay::RelayCandidate view{State::unknown, candidate.measured, candidate.latency};
+    using Reach = relay::RelayCandidate::State;
+    relay::RelayCandidate view{Reach::unknown, candidate.measured, candidate.latency};
     const RelayLink* link = find(candidate.url);
     if (link == nullptr) return view;
     if (link->round_trip()) view.latency = link->round_trip();
     if (link->receives())
-        view.state = State::answering;
+        view.state = Reach::answering;
     else if (!link->error().empty())
-        view.state = State::failed;
+        view.state = Reach::failed;
     return view;
 }
 
