@@ -15,12 +15,12 @@ struct Word {
     std::string_view words;
 };
 
-constexpr std::array<Word, 6> kPlain{{{"joined", "joined"},
-                                      {"left", "left"},
-                                      {"stale", "went stale"},
-                                      {"expelled", "was put out of the directory"},
-                                      {"mesh_appeared", "appeared"},
-                                      {"mesh_gone", "is gone"}}};
+constexpr std::array<Word, 6> kPlainWords{{{"joined", "joined"},
+                                           {"left", "left"},
+                                           {"stale", "went stale"},
+                                           {"expelled", "was put out of the directory"},
+                                           {"mesh_appeared", "appeared"},
+                                           {"mesh_gone", "is gone"}}};
 constexpr std::array<std::string_view, 3> kLeftOut{"updated", "neighbor_up", "neighbor_down"};
 
 std::string asked_words(const object& event) {
@@ -105,7 +105,7 @@ std::string node_event_words(const object& event, const NameOf& name_of) {
     for (const std::string_view left_out : kLeftOut)
         if (kind == left_out) return {};
     const std::string subject = subject_of(event, name_of);
-    for (const Word& word : kPlain)
+    for (const Word& word : kPlainWords)
         if (kind == word.event) return subject + " " + std::string(word.words) + accusers_of(event, name_of);
     if (kind == "died") return subject + " died" + accusers_of(event, name_of);
     if (kind == "suspected" || kind == "refuted") {
