@@ -47,8 +47,8 @@ inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 // does not count, nor do its replies, which the inbox limits. Gossip counts half, so that five slow neighbours of a
 // topic at full speed stay below it.
 inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
-// Data that came out of order, of all connections: more than the whole window of one. Beyond it the connection that
-// holds the most is closed, if that is more than kGapBytesUsual.
+// Data that came out of order, of all connections that hold more than kGapBytesUsual of it: more than the whole window
+// of one. For this limit and the one above, holdings.hpp says who gives way.
 inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
