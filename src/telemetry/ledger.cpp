@@ -32,7 +32,7 @@ constexpr KindText kKindTexts[] = {
     {"timer", "few a node, one a client"},
     {"control_client", "few"},
     {"gossip_link", "to peers that gossip wants"},
-    {"mesh_session", "two a peer in touch, few others"},
+    {"mesh_session", "two a peer, few others"},
     {"app_connection", "few"},
     {"mesh_exchange", "over in seconds"},
     {"byte_stream", "the application's own"},
