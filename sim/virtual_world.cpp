@@ -321,6 +321,7 @@ std::optional<node::MeshConfig> World::mesh_config(std::size_t node) {
     mesh.mesh = *spec.mesh;
     mesh.type = spec.type;
     mesh.verified = &verified_;
+    mesh.statements = &statements_;
     mesh.seeds = seed_addrs(node);
     if (spec.staleness) mesh.staleness = *spec.staleness;
     const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch() + spec.clock_skew);

@@ -28,6 +28,7 @@
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
 #include "base/socket_addr.hpp"
+#include "directory/statement_pool.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
 #include "sim/event_queue.hpp"
@@ -209,6 +210,7 @@ private:
 
     Network network_;
     base::Rng rng_;
+    directory::StatementPool statements_;
     base::VerificationMemo verified_;  // All nodes live in this process.
     base::TimePoint now_{};
     std::optional<telemetry::RecorderConfig> recording_;

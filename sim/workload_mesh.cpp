@@ -63,6 +63,9 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
         expect(seed.id != stack.id(), "it is its own seed");
     for (const auto& id : stack.cut_off(now))
         expect(id != stack.id(), "it cannot reach itself");
+    (void)stack.turned_away();
+    (void)stack.node().lateness(now);
+    expect(stack.node().members_of_type("gateway") <= rows.size(), "it has more gateways than members");
     expect(!stack.has_neighbor() || !stack.neighbors(now).empty(), "it has a neighbour that it does not list");
     expect(!stack.twin(now), "it takes somebody for another node with its key");
     (void)stack.node().lost_members(now);

@@ -26,7 +26,8 @@ constexpr std::array kOperations{
     Operation{"look", 4, operation::look,
               "Stack::node Stack::neighbors "
               "Stack::why Stack::cut_off Stack::id "
-              "Stack::figures Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::seeds Stack::twin "
+              "Stack::figures Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::turned_away Stack::seeds "
+              "Stack::twin "
               "Node::name Node::directory Node::resolve Node::why_not Node::watched "
               "Node::meshes Node::mesh_sources Endpoint::id"},
     Operation{"watch", 3, operation::watch, "Stack::watch Stack::watch_meshes Node::watch_mesh Node::watch_meshes"},

@@ -63,7 +63,7 @@ struct NodeOptions {
     std::vector<std::string> tickets{};
     std::string revocations{};  ///< The mesh's list of revocations, as `grapevine mesh revoke` writes it; may be empty.
     std::chrono::milliseconds gossip_interval{2000};  ///< Least time between change-driven digests.
-    std::chrono::milliseconds staleness{30000};       ///< A node not heard of for this long is dropped.
+    std::chrono::milliseconds staleness{30000};       ///< A node that is out of reach is dropped within this time.
     std::uint32_t cpu_budget_millicores = 0;          ///< Stated in the digest; 0 states none.
     std::uint32_t memory_budget_kib = 0;
     /// For tests: this node's wall clock, as its telemetry and its digests show it, is so far ahead. Of what a node
@@ -86,7 +86,7 @@ struct DirectoryEntry {
     std::uint32_t memory_kib = 0;
     std::uint64_t sequence = 0;
     std::uint64_t started_unix_ms = 0;      ///< By its own clock; for display.
-    std::chrono::milliseconds age{0};       ///< Since its newest digest came in, on this node's monotonic clock.
+    std::chrono::milliseconds age{0};       ///< Since its newest digest came in. Idle nodes send none.
     std::string known_via;                  ///< "self", "gossip" or "sync"; "watch" of another mesh.
     std::vector<std::string> suspected_by;  ///< Names or ids of its accusers, while it is under suspicion.
     std::uint32_t cpu_budget_millicores = 0;

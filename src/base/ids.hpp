@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -20,6 +21,15 @@ namespace grapevine::base {
 
 inline constexpr std::size_t kIdBytes = 32;
 
+// The first eight bytes as a big-endian number.
+template <std::size_t Size>
+std::uint64_t first_word(const std::array<std::uint8_t, Size>& bytes) {
+    std::uint64_t word = 0;
+    static_assert(Size >= sizeof word);
+    std::memcpy(&word, bytes.data(), sizeof word);
+    return std::endian::native == std::endian::little ? __builtin_bswap64(word) : word;
+}
+
 template <typename Tag>
 struct Id {
     std::array<std::uint8_t, kIdBytes> bytes{};
@@ -33,8 +43,13 @@ struct Id {
     static Result<Id> from_bytes(ByteView view);
     static Result<Id> parse(std::string_view text);
 
-    friend auto operator<=>(const Id&, const Id&) = default;
-    friend bool operator==(const Id&, const Id&) = default;
+    // In the order of their bytes. The first eight nearly always decide, and need no call of memcmp().
+    friend std::strong_ordering operator<=>(const Id& a, const Id& b) {
+        const std::uint64_t left = first_word(a.bytes), right = first_word(b.bytes);
+        if (left != right) return left <=> right;
+        return a == b ? std::strong_ordering::equal : a.bytes <=> b.bytes;
+    }
+    friend bool operator==(const Id& a, const Id& b) { return std::memcmp(&a.bytes, &b.bytes, kIdBytes) == 0; }
 };
 
 struct EndpointTag {

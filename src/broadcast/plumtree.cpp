@@ -126,6 +126,8 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     push(message, holders, now, out);
     if (quiet_before(now)) optimize(from, message.scope.round, taken, out);
     accepted_at_ = now;
+    const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
+    busy_until_ = std::min(std::max(busy_until_, now) + share, now + 4 * config_.dispatch_timeout_busy);
 
     ++quality_.deliveries;
     quality_.delivery_hop = received.round.value;
@@ -213,7 +215,8 @@ void Plumtree::announce(Link& link, const wire::Announcement& announcement, Time
         ++counters_.lazy_queue_dropped;
     }
     link.queue.push_back(announcement);
-    if (!dispatch_at_) dispatch_at_ = now + config_.dispatch_timeout;
+    const bool is_busy = busy_until_ > now + config_.dispatch_timeout_busy;
+    if (!dispatch_at_) dispatch_at_ = now + (is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout);
 }
 
 void Plumtree::dispatch(Effects& out) {

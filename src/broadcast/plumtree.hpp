@@ -62,6 +62,10 @@ struct Config {
     Duration graft_timeout_1 = 120ms;
     Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
     Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
+    // Ours: the same while more than `busy_messages` come within this time. Each batch costs a packet on every lazy
+    // link, and announcements do not optimise the tree then.
+    Duration dispatch_timeout_busy = 50ms;
+    std::size_t busy_messages = 3;
     // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
     // hops.
     wire::Round optimization_threshold{2};
@@ -209,7 +213,8 @@ private:
     MessageStore store_;
     MissingMessages missing_;
     std::optional<TimePoint> dispatch_at_;
-    std::optional<TimePoint> accepted_at_;  // The latest first copy of a swarm message.
+    TimePoint busy_until_ = TimePoint::min();  // A leaky bucket of messages.
+    std::optional<TimePoint> accepted_at_;     // The latest first copy of a swarm message.
     Quality quality_;
     Counters counters_;
 };

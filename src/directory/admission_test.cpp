@@ -52,7 +52,7 @@ TEST(Admission, OnlyTheAdmittedGetAnEntry) {
     mesh.ticket = {9};
     mesh.node.hear(mesh.said(1, 11), at(2s));
     EXPECT_EQ(mesh.node.out, (Effects{Refused{id(99), Refusal::not_admitted}}));
-    EXPECT_EQ(mesh.node.directory.find(id(1))->digest.sequence, wire::Sequence{10});
+    EXPECT_EQ(mesh.node.directory.find(id(1))->digest().sequence, wire::Sequence{10});
     EXPECT_EQ(mesh.node.refused(Refusal::not_admitted), 2U);
 }
 

@@ -30,10 +30,12 @@ Directory::Directory(Config config, const base::SecretKey& key, base::Rng& rng, 
       table_(config_, ledger),
       suspicions_(config_, ledger),
       health_(config_),
+      probes_(config_, rng),
       forwards_(config_.forwards_max) {}
 
 void Directory::start(base::TimePoint now, Effects& out) {
     own_digest_.start(now);
+    if (config_.upkeep == wire::Upkeep::by_links) probes_.start(now);
     emit_due(now, out);
 }
 
@@ -48,11 +50,12 @@ void Directory::set_addrs(std::vector<wire::TransportAddr> addrs, base::TimePoin
 
 void Directory::set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now, Effects& out) {
     own_digest_.set_neighbors(std::move(neighbors));
+    want_survey(now);
     emit_due(now, out);
 }
 
 void Directory::set_load(const wire::Load& load, base::TimePoint now, Effects& out) {
-    own_digest_.set_load(load);
+    own_digest_.set_load(load, now);
     emit_due(now, out);
 }
 
@@ -83,17 +86,17 @@ void Directory::emit(Occasion occasion, base::TimePoint now, Effects& out) {
     }
     const Cause cause = cause_of(occasion);
     const base::TraceContext context = context_for(cause, self_);
-    wire::Statement statement = own_digest_.speak(occasion, context, now);
+    const StatementRef statement = pool().add(own_digest_.speak(occasion, context, now));
     // A full table never lacks the own entry: it is made first.
     table_.put(statement, Source::self, now);
-    witness(self_, statement.envelope, now);
-    out.emplace_back(BroadcastStatement{std::move(statement.envelope), cause, context});
+    witness(self_, statement->envelope, now);
+    out.emplace_back(BroadcastStatement{statement->envelope, cause, context});
 }
 
 void Directory::on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now) {
     const Entry* entry = table_.find(peer);
     if (entry == nullptr || peer == self_) return;
-    if (!health_.silent(peer, reason, entry->digest.sequence, now)) ++counters_.accusations_dropped;
+    if (!health_.silent(peer, reason, entry->digest().sequence, now)) ++counters_.accusations_dropped;
 }
 
 void Directory::on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out) {
@@ -106,6 +109,7 @@ void Directory::on_neighbor_heard(const base::EndpointId& peer, base::TimePoint 
 void Directory::end_suspicion(const base::EndpointId& id, Refutation by, base::TimePoint now, Effects& out) {
     table_.find(id)->grace_until = now + config_.grace;
     suspicions_.erase(id);
+    want_survey(now);
     out.emplace_back(Refuted{id, by});
 }
 
@@ -129,6 +133,7 @@ void Directory::withdraw_suspicions(Effects& out) {
 void Directory::on_deadline(base::TimePoint now, Effects& out) {
     decide_held(now, out);
     pass_verdicts(now, out);
+    keep_up(now, out);
     while (const auto stale = table_.next_stale(now))
         remove(base::EndpointId(*stale), RemovalCause::stale, {}, now, out);
     table_.drop_old_tombstones(now);
@@ -140,20 +145,24 @@ std::optional<base::TimePoint> Directory::next_deadline() const {
     auto next = base::earliest(own_digest_.next_deadline(), table_.next_deadline());
     next = base::earliest(next, suspicions_.next_deadline());
     next = base::earliest(next, health_.next_deadline());
+    if (own_digest_.speaks()) {
+        next = base::earliest(next, probes_.next_deadline());
+        next = base::earliest(next, survey_due());
+    }
     return forwards_.empty() ? next : base::earliest(next, forward_at_);
 }
 
 // This node's own id included: a sequence of ours that we did not use is from an earlier life.
 bool Directory::wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const {
-    if (const Entry* entry = table_.find(id)) return sequence > entry->digest.sequence;
+    if (const Entry* entry = table_.find(id)) return sequence > entry->digest().sequence;
     const Tombstone* grave = table_.tombstone(id);
-    return grave == nullptr || grave->until <= now || sequence > grave->sequence;
+    return grave == nullptr || grave->until <= now || !grave->refuses(sequence);
 }
 
 std::optional<base::Bytes> Directory::contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now) {
     const Tombstone* grave = table_.tombstone(id);
-    if (grave == nullptr || grave->until <= now || grave->sequence < offered || table_.find(id) != nullptr) return {};
-    const bool died = grave->cause == RemovalCause::died;
+    if (grave == nullptr || grave->until <= now || !grave->refuses(offered) || table_.find(id) != nullptr) return {};
+    const bool died = grave->cause == RemovalCause::died || grave->is_provisional;
     if (!died && grave->proof.empty()) return {};
     if (!contests_.take(config_.contests, now)) return {};
     ++counters_.contests_made;
@@ -170,7 +179,7 @@ Source Directory::sync_source(const base::EndpointId& peer) const {
 
 std::string Directory::name_of(const base::EndpointId& id) const {
     const auto called = [&](const std::string& type) { return table_.names().name_of(config_.mesh, type, id); };
-    if (const Entry* entry = table_.find(id)) return called(entry->digest.type);
+    if (const Entry* entry = table_.find(id)) return called(entry->digest().type);
     if (const Tombstone* grave = table_.tombstone(id)) return called(grave->type);
     const auto death = std::find_if(deaths_.rbegin(), deaths_.rend(), [&](const Death& d) { return d.id == id; });
     return death == deaths_.rend() ? std::string() : death->name;
@@ -200,7 +209,7 @@ std::vector<Row> Directory::snapshot(base::TimePoint now) const {
 }
 
 Row Directory::row_of(const base::EndpointId& id, const Entry& entry, base::TimePoint now) const {
-    const wire::Digest& digest = entry.digest;
+    const wire::Digest& digest = entry.digest();
     Row row;
     row.name = table_.names().name_of(config_.mesh, digest.type, id);
     row.id = id;

@@ -6,8 +6,8 @@
 //  1. A statement counts only if its signature holds, it is for this mesh, and it is newer than what is known of its
 //     author. All else is refused and counted by cause. What is cheap to check comes before the signature.
 //  2. The larger sequence wins, whatever any clock says. Staleness is judged by the receiver's monotonic time alone.
-//  3. An entry not refreshed within the staleness window is removed (stale). One learned by sync has two thirds of the
-//     window.
+//  3. An entry is removed (stale) if for the staleness window nobody whom this node can hear has vouched for it:
+//     neither a neighbour of its author (rule 18), nor its author by a new digest.
 //  4. A leaving digest removes the entry at once. Each removal leaves a tombstone for twice the window, so that old
 //     digests on their way do not bring the entry back; a newer digest does. So does any digest of another life, once
 //     the buried one was not heard for a window: its author restarted with its clock behind, and nobody told it.
@@ -40,6 +40,15 @@
 //     Others may be neighbours that it had no time to name. So their accusations count too, but never shorten the
 //     timeout, not at all during the grace, only kHearsayAccusationsMax times against one digest, and any newer digest
 //     refutes them.
+// 18. There is no heartbeat. A member stays while it is linked (overlay.hpp). One that is cut off is probed
+//     (probes.hpp), and is not passed on in exchanges. If no neighbour has testified to its death, its tombstone is
+//     provisional: after a partition, the digest that it had before brings it back.
+// 19. This node does repeat its digest while a member needs that, as one of release 0.1.0 does, or while one of its
+//     neighbours has no entry, as an iroh endpoint has not: no link would lead to it through that neighbour.
+// 20. While this node is late (set_late), refutations and answers may wait unread. So it passes no verdict, probes
+//     nobody, and says nothing of its load. A verdict waits for a third of the staleness window at most.
+// 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
+//     would refresh its digest. Nobody goes stale for want of these words.
 //
 // Bounds are in Config; each has a counter. `from` is the neighbour that handed a statement on. The key, the Rng and
 // the ledger outlive the directory. Nothing here allocates a timer: call on_deadline at next_deadline.
@@ -58,6 +67,8 @@
 #include "directory/local_health.hpp"
 #include "directory/orphans.hpp"
 #include "directory/own_digest.hpp"
+#include "directory/probes.hpp"
+#include "directory/statement_pool.hpp"
 #include "directory/suspicion.hpp"
 #include "directory/table.hpp"
 #include "directory/twin.hpp"
@@ -88,6 +99,11 @@ public:
     // The member is not admitted any more. Nothing happens to this node itself.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 
+    // Rules 19 and 21.
+    void set_observers(Observers observers, base::TimePoint now);
+    // Rule 20. An earlier time than before changes nothing.
+    void set_late(base::TimePoint until);
+
     // Rule 15. The entry was heard of earlier than when its statement came here.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
     // The entry is gone, by somebody's word.
@@ -106,6 +122,8 @@ public:
     void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now);
     // A packet from the peer came at `at`. To be told for each link as often as the failure detector is.
     void on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out);
+    // The member itself has answered, on any session. True if it was probed because it is cut off.
+    bool on_member_answered(const base::EndpointId& id);
 
     void on_deadline(base::TimePoint now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -114,6 +132,8 @@ public:
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
     // The answer to a peer that offers what was removed here (rule 12), if there is one.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
+    // Rule 18: whether a peer is given the entry.
+    [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
     // bootstrap if nobody is known but this node and `peer`, else sync.
     [[nodiscard]] Source sync_source(const base::EndpointId& peer) const;
 
@@ -122,6 +142,9 @@ public:
     [[nodiscard]] std::size_t size() const { return table_.entries().size(); }
     [[nodiscard]] const std::map<base::EndpointId, Entry>& entries() const { return table_.entries(); }
     [[nodiscard]] const Entry* find(const base::EndpointId& id) const { return table_.find(id); }
+    // Rule 3: for how long nobody has vouched for the member. Zero while it is linked.
+    [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
+    [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
     // Also of who was removed, for as long as its tombstone or its death is remembered. Empty when unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
     // "mesh.type.digits" or an id in full. Only of this mesh.
@@ -170,16 +193,16 @@ private:
                      Source source, base::TimePoint now);
     [[nodiscard]] bool is_of_other_life(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now);
     void accept_own(const base::EndpointId& from, const wire::Statement& statement, base::TimePoint now, Effects& out);
-    void accept_digest(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out);
+    void accept_digest(const StatementRef& pooled, Source source, base::TimePoint now, Effects& out);
     void accept_leaving(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out);
     void accept_accusation(const base::EndpointId& from, const wire::Statement& statement, Source source,
                            base::TimePoint now, Effects& out);
     void end_suspicion(const base::EndpointId& id, Refutation by, base::TimePoint now, Effects& out);
-    [[nodiscard]] base::VerificationMemo* memo() { return config_.verified != nullptr ? config_.verified : &verified_; }
+    [[nodiscard]] StatementPool& pool() { return config_.statements != nullptr ? *config_.statements : own_pool_; }
     void refute(const wire::Statement& statement, base::TimePoint now, Effects& out);
     void note_known_by_mesh(const base::EndpointId& signer, Source source);
 
-    void accuse(const HeldAccusation& held, base::TimePoint now, Effects& out);
+    void accuse(const HeldAccusation& held, Weight weight, base::TimePoint now, Effects& out);
     [[nodiscard]] base::Bytes accusation(const base::EndpointId& accused, wire::Sequence sequence,
                                          wire::AccusationPhase phase, wire::AccusationReason reason,
                                          const base::TraceContext& context) const;
@@ -188,6 +211,13 @@ private:
     void die(const base::EndpointId& id, base::TimePoint now, Effects& out);
     void remove(const base::EndpointId& id, RemovalCause cause, std::vector<Accuser> accusers, base::TimePoint now,
                 Effects& out);
+
+    [[nodiscard]] base::Duration patience() const;
+    void want_survey(base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> survey_due() const;
+    void survey(base::TimePoint now, Effects& out);
+    void choose_upkeep(base::TimePoint now);
+    void keep_up(base::TimePoint now, Effects& out);
 
     void queue_forward(const wire::Statement& statement, Source source, base::TimePoint now);
     void forward_batch(base::TimePoint now, Effects& out);
@@ -198,16 +228,22 @@ private:
     base::EndpointId self_;
     const base::SecretKey& key_;
     OwnDigest own_digest_;
+    StatementPool own_pool_;
     Table table_;
     Suspicions suspicions_;
     LocalHealth health_;
+    Probes probes_;
+    std::optional<base::TimePoint> survey_at_;
+    std::size_t cut_off_ = 0;
+    bool needs_refresh_ = false;  // Rule 19, by the last survey.
+    Observers observers_ = Observers::none;
+    base::TimePoint late_until_ = base::TimePoint::min();
     TwinWatch twins_;
     Orphans orphans_;
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
-    base::TokenBucket echoes_;            // Words under our key that count lower than ours, read all the same.
-    base::VerificationMemo verified_{1};  // What merit() has verified is not verified again.
+    base::TokenBucket echoes_;  // Words under our key that count lower than ours, read all the same.
     std::deque<Death> deaths_;
     Counters counters_;
 };

@@ -78,7 +78,7 @@ public:
             else if (accusing && choice <= 3)
                 accuse();
             else
-                speak();
+                speak(accusing);
             check(accusing);
         }
     }
@@ -103,13 +103,20 @@ private:
         twin_.pass(now_);
     }
 
-    void speak() {
+    // With `has_links` members name each other, which the twin does not model.
+    void speak(bool has_links) {
         const base::SecretKey& key = keys()[member()];
         wire::Digest digest;
         digest.mesh = byte() % 16 == 0 ? "mesh2" : "mesh1";
         digest.type = byte() % 2 == 0 ? "broker" : "gateway";
         digest.sequence = wire::Sequence{byte()};
         digest.presence = byte() % 8 == 0 ? wire::Presence::leaving : wire::Presence::present;
+        if (has_links) {
+            digest.upkeep = static_cast<wire::Upkeep>(byte() % 3);
+            digest.neighbors = {keys()[member()].id(), keys()[member()].id()};
+            directory_->set_neighbors({keys()[1 + byte() % (kMembers - 1)].id()}, now_, out_);
+            if (byte() % 4 == 0) directory_->set_late(now_ + 3s);
+        }
         base::Bytes envelope = wire::sign(key, digest).envelope;
         const std::uint8_t damage = byte();
         const bool damaged = damage >= 240;
@@ -151,7 +158,7 @@ private:
             GRAPEVINE_ASSERT((entry != nullptr) == m.alive, "both know the same members");
             if (entry == nullptr) continue;
             ++alive;
-            GRAPEVINE_ASSERT(entry->digest.sequence.value == m.sequence, "at the same sequences");
+            GRAPEVINE_ASSERT(entry->digest().sequence.value == m.sequence, "at the same sequences");
         }
         GRAPEVINE_ASSERT(alive == directory_->size(), "and nobody else");
     }

@@ -28,6 +28,10 @@ bool differs(const wire::Digest& a, const wire::Digest& b) {
     return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors;
 }
 
+bool is_same_to_survey(const wire::Digest& a, const wire::Digest& b) {
+    return a.neighbors == b.neighbors && a.upkeep == b.upkeep && a.is_observed == b.is_observed;
+}
+
 Change change_of(const wire::Digest& before, const wire::Digest& after) {
     if (before.started_unix_ms != after.started_unix_ms) return Change::restarted;
     return differs(before, after) ? Change::changed : Change::refreshed;
@@ -35,8 +39,7 @@ Change change_of(const wire::Digest& before, const wire::Digest& after) {
 
 // Rule 17.
 bool has_standing(const base::EndpointId& accuser, const Entry& accused) {
-    const auto& named = accused.digest.neighbors;
-    return named.empty() || std::ranges::find(named, accuser) != named.end();
+    return accused.digest().neighbors.empty() || accused.names(accuser);
 }
 
 bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
@@ -62,7 +65,7 @@ Merit Directory::merit(base::ByteView envelope, base::TimePoint now) {
     if (!seen) return Merit::doubtful;
     std::optional<Refusal> refusal = screen(envelope, *seen, now);
     if (!refusal) {
-        const auto statement = wire::open_statement(envelope, memo());
+        const auto statement = pool().open(envelope, config_.verified);
         if (statement) return Merit::good;
         refusal = refusal_of(statement.error().fault);
     }
@@ -97,8 +100,9 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
             return refuse(from, *refusal, out);
         }
     }
-    const auto statement = wire::open_statement(envelope, memo());
-    if (!statement) return refuse(from, refusal_of(statement.error().fault), out);
+    const auto opened = pool().open(envelope, config_.verified);
+    if (!opened) return refuse(from, refusal_of(opened.error().fault), out);
+    const StatementRef& statement = *opened;
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
     if (!admits(*statement, now)) return refuse(from, Refusal::not_admitted, out);
     if (std::holds_alternative<wire::Accusation>(statement->claim))
@@ -108,7 +112,7 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
     else if (std::get<wire::Digest>(statement->claim).presence == wire::Presence::leaving)
         accept_leaving(*statement, source, now, out);
     else
-        accept_digest(*statement, source, now, out);
+        accept_digest(statement, source, now, out);
 }
 
 bool Directory::is_of_other_life(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now) {
@@ -116,7 +120,7 @@ bool Directory::is_of_other_life(base::ByteView envelope, const base::EndpointId
     if (known == nullptr || !echoes_.take(config_.digests_per_signer, now)) return false;
     const auto statement = wire::open_statement(envelope, config_.verified);
     const auto* digest = statement ? std::get_if<wire::Digest>(&statement->claim) : nullptr;
-    return digest != nullptr && digest->started_unix_ms != known->digest.started_unix_ms;
+    return digest != nullptr && digest->started_unix_ms != known->digest().started_unix_ms;
 }
 
 // Rule 14.
@@ -149,15 +153,15 @@ std::optional<Refusal> Directory::screen(base::ByteView envelope, const wire::Gl
 std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const wire::Glance& glance,
                                                 base::TimePoint now) const {
     if (const Entry* entry = table_.find(glance.signer)) {
-        if (std::equal(envelope.begin(), envelope.end(), entry->envelope.begin(), entry->envelope.end()))
+        if (std::equal(envelope.begin(), envelope.end(), entry->envelope().begin(), entry->envelope().end()))
             return Refusal::duplicate;
-        if (glance.sequence <= entry->digest.sequence) return Refusal::not_newer;
+        if (glance.sequence <= entry->digest().sequence) return Refusal::not_newer;
         if (entry->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
         return std::nullopt;
     }
     if (const Tombstone* grave = table_.tombstone(glance.signer); grave != nullptr && grave->until > now) {
         const bool is_back = glance.started_unix_ms != grave->started_unix_ms && now >= grave->other_lives_from;
-        if (glance.sequence <= grave->sequence && !is_back) return Refusal::after_removal;
+        if (grave->refuses(glance.sequence) && !is_back) return Refusal::after_removal;
         if (grave->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
     }
     if (table_.full() && !table_.displaceable(now)) return Refusal::directory_full;
@@ -171,7 +175,7 @@ std::optional<Refusal> Directory::screen_own(base::ByteView envelope, const wire
     if (glance.sequence < own_digest_.sequence() && !tells) return Refusal::own_echo;
     const Entry* own = table_.find(self_);
     const bool echo =
-        own != nullptr && std::equal(envelope.begin(), envelope.end(), own->envelope.begin(), own->envelope.end());
+        own != nullptr && std::equal(envelope.begin(), envelope.end(), own->envelope().begin(), own->envelope().end());
     return echo ? std::optional(Refusal::own_echo) : std::nullopt;
 }
 
@@ -184,7 +188,7 @@ std::optional<Refusal> Directory::screen_accusation(const wire::Glance& glance, 
     if (accuser == nullptr) return Refusal::unknown_accuser;
     const Entry* entry = table_.find(accused);
     if (entry == nullptr) return Refusal::unknown_accused;
-    if (glance.sequence < entry->digest.sequence) return Refusal::stale_accusation;
+    if (glance.sequence < entry->digest().sequence) return Refusal::stale_accusation;
     if (is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
     if (accuser->accusations.empty(config_.accusations_per_signer, now)) return Refusal::rate_limited;
     return std::nullopt;
@@ -197,7 +201,7 @@ std::optional<Refusal> Directory::screen_self_accusation(const wire::Glance& gla
     if (glance.sequence < own) return Refusal::stale_accusation;
     const Entry* entry = table_.find(self_);
     // Counted from what this node said last, so that accusations cannot add up their leads.
-    const wire::Sequence said = entry == nullptr ? own : entry->digest.sequence;
+    const wire::Sequence said = entry == nullptr ? own : entry->digest().sequence;
     if (glance.sequence.value - said.value > kSequenceLeadMax) return Refusal::implausible;
     if (entry != nullptr && is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
     return std::nullopt;
@@ -225,20 +229,23 @@ void Directory::accept_own(const base::EndpointId& from, const wire::Statement& 
     emit_due(now, out);
 }
 
-void Directory::accept_digest(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out) {
+void Directory::accept_digest(const StatementRef& pooled, Source source, base::TimePoint now, Effects& out) {
+    const wire::Statement& statement = *pooled;
     ++counters_.accepted;
     const auto& digest = std::get<wire::Digest>(statement.claim);
     const Entry* known = table_.find(statement.signer);
     const bool added = known == nullptr;
-    const bool has_restarted = !added && known->digest.started_unix_ms != digest.started_unix_ms;
+    const bool has_restarted = !added && known->digest().started_unix_ms != digest.started_unix_ms;
     if (added) {
         if (table_.tombstone(statement.signer) != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
         out.emplace_back(EntryAdded{statement.signer, source});
     } else {
-        out.emplace_back(EntryUpdated{statement.signer, source, change_of(known->digest, digest)});
+        out.emplace_back(EntryUpdated{statement.signer, source, change_of(known->digest(), digest)});
     }
-    Entry& entry = table_.put(statement, source, now);
+    const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
+    Entry& entry = table_.put(pooled, source, now);
+    if (!is_same_overlay) want_survey(now);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
     witness(statement.signer, statement.envelope, now);
@@ -262,6 +269,7 @@ void Directory::accept_leaving(const wire::Statement& statement, Source source, 
     Tombstone grave{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
     grave.started_unix_ms = digest.started_unix_ms;
     grave.other_lives_from = now + config_.staleness;
+    grave.buried_at = now;
     if (const Tombstone* earlier = table_.tombstone(statement.signer)) {
         grave.digests = earlier->digests;
         grave.accusations = earlier->accusations;
@@ -292,7 +300,7 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
     const Accuser accuser{statement.signer, claim.reason, claim.phase};
     // The accuser may know a newer digest than we do, which then refutes nothing. But a larger lead is not believed: if
     // this accusation were lost on its way to the accused, no digest of that member would ever refute it.
-    wire::Sequence sequence = accused->digest.sequence;
+    wire::Sequence sequence = accused->digest().sequence;
     if (!is_hearsay && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
     const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;
     const Weight weight = is_hearsay ? Weight::none : has_grace || has_just_spoken ? Weight::half : Weight::full;
@@ -303,6 +311,8 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
         case Accepted::joined: break;
     }
     if (source != Source::gossip) count();
+    suspicions_.check_unanimity(claim.accused, accused->digest().neighbors);
+    if (weight != Weight::none) want_survey(now);
     ++counters_.accepted;
     witness(claim.accused, statement.envelope, now);
     out.emplace_back(Suspected{claim.accused, accuser});

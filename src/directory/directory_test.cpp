@@ -198,7 +198,7 @@ TEST(Directory, AFloodOfOneSignerIsCutAndItsForgeriesDoNotSpendItsAllowance) {
     node.hear(signed_digest(1, 1000), at(1050ms));
     EXPECT_EQ(node.refused(Refusal::rate_limited), 81U);
     node.hear(signed_digest(1, 1000), at(1100ms));
-    EXPECT_EQ(node.directory.find(id(1))->digest.sequence, wire::Sequence{1000});
+    EXPECT_EQ(node.directory.find(id(1))->digest().sequence, wire::Sequence{1000});
 }
 
 TEST(Directory, LeavingAndComingBackDoesNotRefillTheAllowance) {
@@ -218,7 +218,7 @@ TEST(Directory, AFullTableRefusesUntilSomebodyMissedTwoRefreshes) {
     node.hear(signed_digest(2, 10), at(2s));
     node.hear(signed_digest(3, 10), at(3s));
     EXPECT_EQ(node.out, (Effects{Refused{id(99), Refusal::directory_full}}));
-    node.hear(signed_digest(3, 10), at(20100ms));  // 2 * 30 s / 3.15 = 19.05 s after the first.
+    node.hear(signed_digest(3, 10), at(21100ms));  // Two thirds of 30 s after the first.
     EXPECT_EQ(pick<EntryRemoved>(node.out).at(0).id, id(1));
     EXPECT_EQ(pick<EntryRemoved>(node.out).at(0).cause, RemovalCause::displaced);
     EXPECT_EQ(node.directory.size(), 3U);

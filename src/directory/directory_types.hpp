@@ -21,6 +21,7 @@
 namespace grapevine::directory {
 
 enum class Cause : std::uint8_t;
+class StatementPool;
 
 // Gives the trace context that a statement of this node carries: it is signed with the rest, so it is asked for just
 // before. `about`: the accused, or this node itself. What the directory does never depends on it.
@@ -59,6 +60,11 @@ struct Config {
 
     base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
+    // by_links: this node refreshes its digest only where that is needed (rule 19 of directory.hpp). Else always.
+    wire::Upkeep upkeep = wire::Upkeep::by_links;
+    // Between two probes of a random member (probes.hpp). Each costs a handshake: at this pace, a tenth of the bytes
+    // that probing the neighbours costs.
+    base::Duration probe_interval = std::chrono::seconds(60);
     // A refresh comes between 0.9 and 1.0 of staleness / refreshes: three of them, and time for the last to arrive, fit
     // into the window, and as few as that allows, since each wakes the whole mesh.
     double refreshes = 3.15;
@@ -71,6 +77,8 @@ struct Config {
     base::Duration suspicion_max = std::chrono::milliseconds(2500);
     base::Duration suspicion_min = std::chrono::seconds(1);
     std::size_t suspicion_accusers = 3;
+    // The timeout if all neighbours that the accused names accuse it, and they are suspicion_accusers or more.
+    base::Duration suspicion_unanimous = std::chrono::milliseconds(500);
     std::size_t suspicions_max = 4096;
     base::Duration grace = std::chrono::seconds(5);  // After a refutation: rule 16 of directory.hpp. Our own choice.
 
@@ -80,9 +88,10 @@ struct Config {
 
     // Shared by the nodes of one process, outlives them; null: every signature is verified here.
     base::VerificationMemo* verified = nullptr;
-    Contexts* contexts = nullptr;    // Outlives the directory; null: no statement carries a context.
-    Admission* admission = nullptr;  // The same; null: everybody may be in the mesh.
-    Witness* witness = nullptr;      // The same; null: nobody hears.
+    StatementPool* statements = nullptr;  // The same; null: the directory has a pool of its own.
+    Contexts* contexts = nullptr;         // Outlives the directory; null: no statement carries a context.
+    Admission* admission = nullptr;       // The same; null: everybody may be in the mesh.
+    Witness* witness = nullptr;           // The same; null: nobody hears.
 
     std::size_t entries_max = 16384;
     std::size_t tombstones_max = 16384;
@@ -94,6 +103,11 @@ struct Config {
     RateLimit accusations_per_signer{8, 64};
     RateLimit contests{8, 32};  // Statements against zombies offered by sync peers.
 };
+
+// Members up to which a mesh counts as small: a word of each to each, every ten seconds, costs next to nothing.
+inline constexpr std::size_t kSmallMeshMax = 32;
+// Who follows the mesh through this node. One of release 0.1.0 drops members that do not refresh their digests.
+enum class Observers : std::uint8_t { none, some, of_old_release };
 
 inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
 // Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
@@ -254,8 +268,19 @@ struct Refused {
     friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-using Effect =
-    std::variant<BroadcastStatement, EntryAdded, EntryUpdated, EntryRemoved, Suspected, Refuted, SelfAccused, Refused>;
+// Begin a directory exchange with the member, and tell Directory::on_member_answered() when it shows life.
+struct ProbeMember {
+    base::EndpointId id;
+    friend bool operator==(const ProbeMember&, const ProbeMember&) = default;
+};
+// Begin a directory exchange with the neighbour: this node seems to have missed something.
+struct CompareWith {
+    base::EndpointId neighbor;
+    friend bool operator==(const CompareWith&, const CompareWith&) = default;
+};
+
+using Effect = std::variant<BroadcastStatement, EntryAdded, EntryUpdated, EntryRemoved, Suspected, Refuted, SelfAccused,
+                            Refused, ProbeMember, CompareWith>;
 using Effects = std::vector<Effect>;
 
 struct Counters {
@@ -285,6 +310,9 @@ struct Counters {
     std::uint64_t forwards_dropped = 0;  // forwards_max reached.
     std::uint64_t tombstones_displaced = 0;
     std::uint64_t orphans_displaced = 0;
+    std::uint64_t surveys = 0;
+    std::uint64_t probes = 0;       // Of members that are cut off, and of random ones.
+    std::uint64_t comparisons = 0;  // With neighbours, because of flaws.
 
     [[nodiscard]] std::uint64_t operator[](Refusal refusal) const { return refused[static_cast<std::size_t>(refusal)]; }
     friend bool operator==(const Counters&, const Counters&) = default;

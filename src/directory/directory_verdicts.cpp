@@ -16,15 +16,17 @@ base::Bytes Directory::accusation(const base::EndpointId& accused, wire::Sequenc
 
 void Directory::decide_held(base::TimePoint now, Effects& out) {
     for (const HeldAccusation& held : health_.decide(own_digest_.neighbors(), now, counters_.accusations_held))
-        accuse(held, now, out);
+        accuse(held, Weight::full, now, out);
 }
 
-void Directory::accuse(const HeldAccusation& held, base::TimePoint now, Effects& out) {
+void Directory::accuse(const HeldAccusation& held, Weight weight, base::TimePoint now, Effects& out) {
     const Entry* entry = table_.find(held.accused);
-    if (entry == nullptr || entry->digest.sequence > held.sequence) return;
+    if (entry == nullptr || entry->digest().sequence > held.sequence) return;
     if (suspicions_.accused_by(held.accused, self_)) return;
     const Accuser accuser{self_, held.reason, wire::AccusationPhase::suspected};
-    const Accepted accepted = suspicions_.accuse(held.accused, held.sequence, accuser, now);
+    const Accepted accepted = suspicions_.accuse(held.accused, held.sequence, accuser, now, weight);
+    if (entry->names(self_)) suspicions_.check_unanimity(held.accused, entry->digest().neighbors);
+    want_survey(now);
     if (accepted == Accepted::full) {
         ++counters_.accusations_dropped;
         return;
@@ -41,7 +43,8 @@ void Directory::accuse(const HeldAccusation& held, base::TimePoint now, Effects&
 
 void Directory::pass_verdicts(base::TimePoint now, Effects& out) {
     for (const base::EndpointId& id : suspicions_.due(now)) {
-        if (health_.in_doubt()) {
+        const bool is_late = now < late_until_ && now < suspicions_.find(id)->since + config_.staleness / 3;
+        if (health_.in_doubt() || is_late) {
             ++counters_.verdicts_postponed;
             suspicions_.postpone(id, now + config_.suspicion_min);
         } else {
@@ -74,6 +77,13 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     std::string name = name_of(id);
     auto entry = table_.remove(id, cause, now);
     if (!entry) return;
+    const bool has_witness = std::ranges::any_of(accusers, [&](const Accuser& a) { return entry->names(a.id); });
+    const bool is_guess =
+        cause == RemovalCause::stale || cause == RemovalCause::displaced ||
+        (cause == RemovalCause::died && (!own_digest_.speaks() || (entry->cut_off_at && !has_witness)));
+    if (Tombstone* grave = table_.tombstone(id))
+        grave->is_provisional = is_guess && entry->digest().upkeep == wire::Upkeep::by_links;
+    want_survey(now);
     suspicions_.erase(id);
     health_.forget(id);
     counters_.tombstones_displaced = table_.tombstones_displaced();
@@ -89,7 +99,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
         if (deaths_.size() >= config_.deaths_max && !deaths_.empty()) deaths_.pop_front();
         if (config_.deaths_max > 0) deaths_.push_back(Death{id, name, cause, now, accusers});
     }
-    out.emplace_back(EntryRemoved{id, cause, std::move(accusers), std::move(entry->digest.addrs), std::move(name)});
+    out.emplace_back(EntryRemoved{id, cause, std::move(accusers), entry->digest().addrs, std::move(name)});
 }
 
 void Directory::queue_forward(const wire::Statement& statement, Source source, base::TimePoint now) {
@@ -121,7 +131,7 @@ void Directory::forward_batch(base::TimePoint now, Effects& out) {
 bool Directory::still_worth(const Forward& forward) const {
     if (!forward.sequence) return true;
     const Entry* entry = table_.find(forward.signer);
-    if (entry != nullptr) return entry->digest.sequence == *forward.sequence && entry->source != Source::gossip;
+    if (entry != nullptr) return entry->digest().sequence == *forward.sequence && entry->source != Source::gossip;
     const Tombstone* grave = table_.tombstone(forward.signer);
     return grave != nullptr && grave->sequence == *forward.sequence && grave->cause == RemovalCause::left;
 }

@@ -15,6 +15,10 @@ constexpr std::uint64_t kSequenceMax = std::numeric_limits<std::uint64_t>::max()
 constexpr double kCpuReference = 1000.0;
 constexpr std::uint32_t kMemoryReferenceKib = 16U * 1024U;
 
+constexpr std::uint32_t kCpuNoise = 10;  // Millicores.
+// With so much for each member, the digests of a mesh whose neighbours all change come at 200 a second.
+constexpr base::Duration kChangeIntervalPerMember = std::chrono::milliseconds(5);
+
 double difference(std::uint32_t a, std::uint32_t b) {
     return static_cast<double>(a > b ? a - b : b - a);
 }
@@ -25,7 +29,8 @@ OwnDigest::OwnDigest(const Config& config, const base::SecretKey& key, base::Rng
     : config_(config),
       key_(key),
       rng_(rng),
-      next_sequence_(std::clamp<std::uint64_t>(config.started.unix_ms, 1, kSequenceMax)) {
+      next_sequence_(std::clamp<std::uint64_t>(config.started.unix_ms, 1, kSequenceMax)),
+      upkeep_(config.upkeep) {
     digest_.mesh = config.mesh;
     digest_.type = config.type;
     digest_.started_unix_ms = config.started.unix_ms;
@@ -37,7 +42,6 @@ void OwnDigest::start(base::TimePoint now) {
     started_ = now;
     change_after_ = now;
     urgent_after_ = now;
-    refresh_at_ = now;
 }
 
 void OwnDigest::set_addrs(std::vector<wire::TransportAddr> addrs) {
@@ -59,9 +63,51 @@ void OwnDigest::set_neighbors(std::vector<base::EndpointId> neighbors) {
     changed_ = true;
 }
 
-void OwnDigest::set_load(const wire::Load& load) {
+void OwnDigest::set_load(const wire::Load& load, base::TimePoint now) {
     digest_.load = load;
-    if (load_moved(load)) changed_ = true;
+    if (!load_moved(load)) return load_at_.reset();
+    if (load_at_) return;
+    // The mean of the delay is half of its range.
+    const base::Duration range = 2 * members_ * base::Duration(std::chrono::seconds(1)) / kLoadWordsPerSecond;
+    const base::Duration delay = range > 2 * config_.gossip_interval ? rng_.between({}, range) : base::Duration{};
+    load_at_ = std::max({now + delay, change_after_, late_until_});
+}
+
+void OwnDigest::set_observers(Observers observers) {
+    const bool is_observed = observers != Observers::none;
+    if (std::exchange(digest_.is_observed, is_observed) != is_observed) changed_ = true;
+}
+
+void OwnDigest::set_reporting(Reporting reporting, base::TimePoint now) {
+    if (reporting == Reporting::on_change) return report_at_.reset();
+    if (!report_at_) report_at_ = now + rng_.between({}, refresh_interval());
+}
+
+void OwnDigest::postpone(base::TimePoint until) {
+    late_until_ = until;
+    if (load_at_) load_at_ = std::max(*load_at_, until);
+}
+
+// A third of the refresh interval at least: a neighbour's first digest may be on its way.
+void OwnDigest::set_upkeep(wire::Upkeep upkeep, base::TimePoint now) {
+    upkeep_ = upkeep;
+    if (digest_.upkeep != wire::Upkeep::by_links) return;
+    if (upkeep == wire::Upkeep::by_links) return refresh_at_.reset();
+    if (refresh_at_) return;
+    const base::Duration interval = refresh_interval();
+    refresh_at_ = now + rng_.between(interval / 3, interval);
+}
+
+std::optional<base::TimePoint> OwnDigest::again_at() const {
+    return base::earliest(base::earliest(refresh_at_, report_at_), repeat_at_);
+}
+
+base::TimePoint OwnDigest::change_at() const {
+    return std::clamp(late_until_, change_after_, change_after_ + config_.staleness / 3);
+}
+
+base::Duration OwnDigest::change_interval() const {
+    return std::max(config_.gossip_interval, std::min(kChangeIntervalPerMember * members_, config_.staleness / 6));
 }
 
 bool OwnDigest::load_moved(const wire::Load& load) const {
@@ -71,6 +117,8 @@ bool OwnDigest::load_moved(const wire::Load& load) const {
     const double cpu = load.cpu_budget_millicores > 0 ? load.cpu_budget_millicores : kCpuReference;
     const double memory =
         load.memory_budget_kib > 0 ? load.memory_budget_kib : std::max(said_load_.memory_kib, kMemoryReferenceKib);
+    const auto [less, more] = std::minmax(load.cpu_millicores, said_load_.cpu_millicores);
+    if (more - less >= kCpuNoise && more / 2 >= less) return true;
     return difference(load.cpu_millicores, said_load_.cpu_millicores) > config_.load_change * cpu ||
            difference(load.memory_kib, said_load_.memory_kib) > config_.load_change * memory;
 }
@@ -96,17 +144,18 @@ std::optional<Occasion> OwnDigest::due(base::TimePoint now) const {
     if (!speaks()) return std::nullopt;
     if (first_) return Occasion::first;
     if (urgent_ && urgent_after_ <= now) return Occasion::urgent;
-    if (changed_ && change_after_ <= now) return Occasion::change;
-    if (refresh_at_ <= now) return Occasion::refresh;
+    if (changed_ && change_at() <= now) return Occasion::change;
+    if (load_at_ && *load_at_ <= now) return Occasion::change;
+    if (const auto again = again_at(); again && *again <= now) return Occasion::refresh;
     return std::nullopt;
 }
 
 std::optional<base::TimePoint> OwnDigest::next_deadline() const {
     if (!speaks()) return std::nullopt;
     if (first_) return started_;
-    base::TimePoint next = refresh_at_;
-    if (urgent_) next = std::min(next, urgent_after_);
-    if (changed_) next = std::min(next, change_after_);
+    auto next = base::earliest(again_at(), load_at_);
+    if (urgent_) next = base::earliest(next, urgent_after_);
+    if (changed_) next = base::earliest(next, change_at());
     return next;
 }
 
@@ -121,8 +170,17 @@ wire::Statement OwnDigest::speak(Occasion occasion, const base::TraceContext& co
     first_ = false;
     changed_ = false;
     urgent_ = false;
-    change_after_ = now + config_.gossip_interval;
-    refresh_at_ = now + refresh_interval();
+    change_after_ = now + change_interval();
+    const bool waits_to_refresh = digest_.upkeep == wire::Upkeep::by_links && refresh_at_ > now;
+    repeat_at_.reset();
+    if (refresh_at_ && digest_.upkeep != upkeep_ && upkeep_ == wire::Upkeep::by_links)
+        repeat_at_ = now + refresh_interval();
+    if (!waits_to_refresh) {
+        digest_.upkeep = upkeep_;
+        refresh_at_ = upkeep_ == wire::Upkeep::by_links ? std::nullopt : std::optional(now + refresh_interval());
+    }
+    if (report_at_) report_at_ = now + refresh_interval();
+    load_at_.reset();
     said_load_ = digest_.load;
     digest_.sequence = wire::Sequence{next_sequence_++};
     digest_.context = context;

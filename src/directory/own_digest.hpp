@@ -1,10 +1,17 @@
 #pragma once
 
-// What this node says about itself, and when. Emission is event-driven: a change is said at once when the node has been
-// quiet for gossip_interval, else when that has passed (so changes coalesce); an unchanged digest is said again before
-// it goes stale elsewhere. Urgent words (a refutation; the first neighbour after none, before which nobody could hear)
-// do not wait for gossip_interval, only for urgent_interval since the last urgent ones, so that nobody can make this
-// node shout.
+// What this node says about itself, and when.
+//
+//  1. A change of its neighbours is said at once if the node was quiet for change_interval(), else when that has
+//     passed, so that changes coalesce. The interval is gossip_interval; in large meshes it grows to a sixth of the
+//     staleness.
+//  2. A change of its load is said within a time that grows with the mesh, at a random moment, since the load of many
+//     nodes may change together. So a node gets at most kLoadWordsPerSecond such digests a second from its whole mesh.
+//  3. Urgent words (a refutation; new addresses; the first neighbour after none, before which nobody could hear) wait
+//     only for urgent_interval since the last urgent ones, so that nobody can make this node shout.
+//  4. An unchanged digest is said again only if the upkeep is not by_links, or reporting is regular, and then before it
+//     would go stale elsewhere.
+//  5. While the node is late, the words of rules 1 and 2 wait: those of rule 1 for a third of the staleness at most.
 
 #include <cstdint>
 #include <optional>
@@ -21,16 +28,27 @@ namespace grapevine::directory {
 
 enum class Occasion : std::uint8_t { first, change, refresh, urgent, leaving };
 
+inline constexpr std::int64_t kLoadWordsPerSecond = 2;
+
+enum class Reporting : std::uint8_t { on_change, regular };  // Of the load and the counters.
+
 class OwnDigest {
 public:
     OwnDigest(const Config& config, const base::SecretKey& key, base::Rng& rng);
 
     void start(base::TimePoint now);
     // Own facts. Addresses and neighbours count when they differ from what is known; the load when it moved by
-    // load_change of the budget since it was last said; counters never.
+    // load_change of the budget since it was last said, or the CPU time has doubled or halved; counters never.
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors);
-    void set_load(const wire::Load& load);
+    void set_load(const wire::Load& load, base::TimePoint now);
+    // Rule 5.
+    void postpone(base::TimePoint until);
+    void set_observers(Observers observers);
+    void set_reporting(Reporting reporting, base::TimePoint now);
+    void set_members(std::size_t members) { members_ = static_cast<std::int64_t>(members); }
+    // Others learn of it with the next refresh. If it is taken back before that, nothing is said.
+    void set_upkeep(wire::Upkeep upkeep, base::TimePoint now);
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // Urgent: without the new one this node may be put out.
     void set_ticket(base::Bytes ticket);
@@ -48,11 +66,14 @@ public:
     [[nodiscard]] wire::Sequence sequence() const { return wire::Sequence{next_sequence_ - 1}; }
     [[nodiscard]] const std::vector<base::EndpointId>& neighbors() const { return digest_.neighbors; }
     [[nodiscard]] const wire::Digest& digest() const { return digest_; }
+    [[nodiscard]] base::Duration change_interval() const;
     [[nodiscard]] bool speaks() const { return phase_ == Phase::speaking; }
 
 private:
     enum class Phase : std::uint8_t { before, speaking, left };
 
+    [[nodiscard]] base::TimePoint change_at() const;
+    [[nodiscard]] std::optional<base::TimePoint> again_at() const;
     [[nodiscard]] bool load_moved(const wire::Load& load) const;
     [[nodiscard]] base::Duration refresh_interval();
 
@@ -69,7 +90,13 @@ private:
     base::TimePoint started_;
     base::TimePoint change_after_;
     base::TimePoint urgent_after_;
-    base::TimePoint refresh_at_;
+    std::optional<base::TimePoint> refresh_at_;
+    std::optional<base::TimePoint> load_at_;
+    std::optional<base::TimePoint> repeat_at_;  // The end of refreshes is said twice: who misses it drops this node.
+    std::optional<base::TimePoint> report_at_;  // While reporting is regular.
+    base::TimePoint late_until_ = base::TimePoint::min();
+    wire::Upkeep upkeep_;  // Of the next digest.
+    std::int64_t members_ = 1;
 };
 
 }  // namespace grapevine::directory

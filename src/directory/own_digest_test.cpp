@@ -76,10 +76,16 @@ TEST(OwnDigest, SmallLoadChangesAndCountersRideAlong) {
 TEST(OwnDigest, WithoutBudgetOneCoreIsTheMeasure) {
     Node node;
     node.start(at(0s));
-    node.run([&] { node.directory.set_load({50, 0, 0, 0}, at(3s), node.out); });
-    EXPECT_TRUE(node.out.empty());
-    node.run([&] { node.directory.set_load({51, 0, 0, 0}, at(4s), node.out); });
-    EXPECT_EQ(node.said().size(), 1U);
+    const auto is_said = [&](std::uint32_t millicores, TimePoint now) {
+        node.run([&] { node.directory.set_load({millicores, 0, 0, 0}, now, node.out); });
+        return node.said().size() == 1;
+    };
+    EXPECT_FALSE(is_said(9, at(2s))) << "noise";
+    EXPECT_TRUE(is_said(10, at(3s)));
+    EXPECT_FALSE(is_said(19, at(5s)));
+    EXPECT_TRUE(is_said(100, at(6s))) << "more than doubled";
+    EXPECT_FALSE(is_said(150, at(9s)));
+    EXPECT_TRUE(is_said(151, at(10s)));
 }
 
 TEST(OwnDigest, JumpsAboveItsEarlierLife) {

@@ -26,7 +26,7 @@ wire::Fingerprint summary_of(std::map<base::EndpointId, Entry>::const_iterator f
                              std::map<base::EndpointId, Entry>::const_iterator last) {
     FingerprintSum sum;
     for (; first != last; ++first)
-        sum += first->second.hash;
+        sum += first->second.statement->hash;
     return sum.value();
 }
 
@@ -91,7 +91,7 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
         return SyncStep{std::nullopt, true};
     }
     for (const base::EndpointId& id : turn.wanted)
-        owe(id);
+        owe(id, now);
     if (const auto status = take_ranges(turn, now); !status) return tl::unexpected(status.error());
     peer_has_more_ = says_more(turn);
     SyncStep step{compose(), false};
@@ -166,7 +166,7 @@ base::Status SyncSession::take_list(const std::vector<wire::KnownEntry>& items, 
         while (item != items.end() && item->id < own->first)
             ++item;
         const bool listed = item != items.end() && item->id == own->first;
-        if (!listed || item->sequence < own->second.digest.sequence) owe(own->first);
+        if (!listed || item->sequence < own->second.digest().sequence) owe(own->first, now);
     }
     return {};
 }
@@ -176,8 +176,11 @@ void SyncSession::take_item(const wire::KnownEntry& item, base::TimePoint now) {
     if (wanted_.size() < directory_.config().entries_max) wanted_.push_back(item.id);
 }
 
-void SyncSession::owe(const base::EndpointId& id) {
-    if (directory_.find(id) != nullptr && ever_owed_.insert(id).second) owed_.push_back(id);
+// A peer is always told what is known of itself (twin.hpp, and rule 6 of directory.hpp).
+void SyncSession::owe(const base::EndpointId& id, base::TimePoint now) {
+    const Entry* entry = directory_.find(id);
+    if (entry == nullptr || (id != peer_ && !directory_.vouches_for(*entry, now))) return;
+    if (ever_owed_.insert(id).second) owed_.push_back(id);
 }
 
 wire::SyncTurn SyncSession::compose() {
@@ -225,7 +228,7 @@ std::vector<wire::SyncRange> SyncSession::answer(const OpenRange& range) const {
         std::vector<wire::KnownEntry> items;
         items.reserve(count);
         for (; first != last; ++first)
-            items.push_back({first->first, first->second.digest.sequence});
+            items.push_back({first->first, first->second.digest().sequence});
         parts.push_back({range.from, std::move(items)});
         return parts;
     }
@@ -252,8 +255,8 @@ void SyncSession::fill_statements(wire::SyncTurn& turn) {
         const Entry* entry = directory_.find(owed_.front());
         owed_.pop_front();
         if (entry == nullptr) continue;  // Removed since.
-        bytes += entry->envelope.size();
-        turn.statements.push_back(entry->envelope);
+        bytes += entry->envelope().size();
+        turn.statements.push_back(entry->envelope());
     }
     while (!proofs_.empty() && room()) {
         bytes += proofs_.front().size();

@@ -92,7 +92,7 @@ private:
     void take_item(const wire::KnownEntry& item, base::TimePoint now);
     void contest(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now);
     void broadcast_proofs(Effects& out);
-    void owe(const base::EndpointId& id);
+    void owe(const base::EndpointId& id, base::TimePoint now);
 
     wire::SyncTurn compose();
     void fill_ranges(wire::SyncTurn& turn);

@@ -56,7 +56,7 @@ Cost exchange(Node& a, Node& b, TimePoint now) {
 std::map<EndpointId, std::uint64_t> known(const Node& node) {
     std::map<EndpointId, std::uint64_t> result;
     for (const auto& [id, entry] : node.directory.entries())
-        result[id] = entry.digest.sequence.value;
+        result[id] = entry.digest().sequence.value;
     return result;
 }
 
@@ -98,8 +98,8 @@ TEST(Reconcile, BytesGoWithTheDifference) {
         Node b(2);
         a.start();
         b.start();
-        a.hear(b.directory.find(id(2))->envelope, at(1s));
-        b.hear(a.directory.find(id(1))->envelope, at(1s));
+        a.hear(b.directory.find(id(2))->envelope(), at(1s));
+        b.hear(a.directory.find(id(1))->envelope(), at(1s));
         for (std::size_t i = 0; i < kMembers; ++i) {
             // Half of the difference is missing here, half there.
             if (i >= difference || i % 2 == 0) a.hear(statements(kMembers)[i], at(1s));
@@ -167,8 +167,8 @@ TEST(Reconcile, AContestThatComesTooLateForTheExchangeIsBroadcast) {
     a.start();
     b.start();
     for (Node* node : {&a, &b}) {
-        node->hear(a.directory.find(id(1))->envelope, at(1s));
-        node->hear(b.directory.find(id(2))->envelope, at(1s));
+        node->hear(a.directory.find(id(1))->envelope(), at(1s));
+        node->hear(b.directory.find(id(2))->envelope(), at(1s));
     }
     a.hear(signed_leaving(5, 11), at(2s));
     b.hear(signed_digest(5, 10), at(2s));

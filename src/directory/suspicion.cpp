@@ -54,8 +54,17 @@ Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequ
     }
     if (accuser.phase == wire::AccusationPhase::confirmed && weight == Weight::full)
         suspicion.verdict_at = std::min(suspicion.verdict_at, now + config_.suspicion_min);
-    refresh_next();
+    next_ = base::earliest(next_, suspicion.verdict_at);
     return begins ? Accepted::begun : Accepted::joined;
+}
+
+void Suspicions::check_unanimity(const base::EndpointId& accused, const std::vector<base::EndpointId>& neighbors) {
+    const auto found = suspicions_.find(accused);
+    if (found == suspicions_.end() || neighbors.size() < config_.suspicion_accusers) return;
+    Suspicion& suspicion = found->second;
+    if (suspicion.weight < static_cast<std::size_t>(Weight::full) * neighbors.size()) return;
+    suspicion.verdict_at = std::min(suspicion.verdict_at, suspicion.since + config_.suspicion_unanimous);
+    next_ = base::earliest(next_, suspicion.verdict_at);
 }
 
 bool Suspicions::erase(const base::EndpointId& accused) {

@@ -6,7 +6,8 @@
 // counted from the first accusation. A confirmed accusation brings the verdict to at most suspicion_min from when it
 // came, never to now: the accused can always answer, whoever lies. An accuser may count half, or not at all; its
 // confirmation then shortens nothing. A suspicion keeps the sequence with which it began: else a stream of accusations
-// would stay ahead of every refutation.
+// would stay ahead of every refutation. If all neighbours of the accused accuse it with full weight, nobody is left who
+// could hear its answer, and the timeout is suspicion_unanimous.
 
 #include <cstddef>
 #include <map>
@@ -38,6 +39,8 @@ public:
 
     Accepted accuse(const base::EndpointId& accused, wire::Sequence sequence, const Accuser& accuser,
                     base::TimePoint now, Weight weight = Weight::full);
+    // `neighbors`: those that the accused names.
+    void check_unanimity(const base::EndpointId& accused, const std::vector<base::EndpointId>& neighbors);
     bool erase(const base::EndpointId& accused);
     // The accused whose verdict is due, in order of ids.
     [[nodiscard]] std::vector<base::EndpointId> due(base::TimePoint now) const;

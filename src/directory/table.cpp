@@ -5,31 +5,31 @@
 
 namespace grapevine::directory {
 
-Entry& Table::put(const wire::Statement& statement, Source source, base::TimePoint now) {
-    const auto& digest = std::get<wire::Digest>(statement.claim);
-    auto found = entries_.find(statement.signer);
+Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
+    const base::EndpointId id = statement->signer;
+    const std::string& type = std::get<wire::Digest>(statement->claim).type;
+    auto found = entries_.find(id);
     if (found == entries_.end()) {
         GRAPEVINE_ASSERT(!full(), "room is made before an entry is added");
         Entry fresh;
         fresh.life = telemetry::Life(ledger_, telemetry::Kind::directory_entry);
-        if (const Tombstone* grave = tombstone(statement.signer)) {
+        if (const Tombstone* grave = tombstone(id)) {
             fresh.digests = grave->digests;
             fresh.accusations = grave->accusations;
-            unbury(statement.signer);
+            unbury(id);
         }
-        found = entries_.emplace(statement.signer, std::move(fresh)).first;
-    } else {
-        names_.erase(found->second.digest.type, statement.signer);
+        found = entries_.emplace(id, std::move(fresh)).first;
+        names_.insert(type, id);
+    } else if (const std::string& before = found->second.digest().type; before != type) {
+        names_.erase(before, id);
+        names_.insert(type, id);
     }
     Entry& entry = found->second;
-    entry.digest = digest;
-    entry.envelope = statement.envelope;
-    entry.hash = FingerprintSum::of(statement.signer, digest.sequence);
+    entry.statement = std::move(statement);
     entry.source = source;
     entry.hearsay_accusations = 0;
     entry.heard_at = now;
-    names_.insert(digest.type, statement.signer);
-    schedule(statement.signer, entry, now);
+    schedule(id, entry);
     return entry;
 }
 
@@ -37,15 +37,35 @@ void Table::backdate(const base::EndpointId& id, base::TimePoint heard_at) {
     const auto found = entries_.find(id);
     if (found == entries_.end()) return;
     found->second.heard_at = heard_at;
-    schedule(id, found->second, heard_at);
+    schedule(id, found->second);
 }
 
-// What came by sync may be nearly stale where it came from, so it has only two thirds of the window to be refreshed.
-void Table::schedule(const base::EndpointId& id, Entry& entry, base::TimePoint now) {
+void Table::set_linked(const base::EndpointId& id, Entry& entry, Linked linked,
+                       std::optional<base::TimePoint> vouched_at, base::TimePoint now) {
+    const auto before = std::pair(entry.cut_off_at, entry.vouched_at);
+    if (linked == Linked::yes) {
+        entry.was_linked = entry.was_linked || !vouched_at;
+        entry.cut_off_at.reset();
+        entry.vouched_at = vouched_at;
+    } else if (!entry.cut_off_at) {
+        entry.cut_off_at = now;
+    }
+    const bool has_changed = before != std::pair(entry.cut_off_at, entry.vouched_at);
+    if (has_changed && entry.digest().upkeep == wire::Upkeep::by_links) schedule(id, entry);
+}
+
+// What came by sync may be nearly stale where it came from, so it has only two thirds of the window. So has a member
+// that is cut off: it took a while to notice that.
+void Table::schedule(const base::EndpointId& id, Entry& entry) {
     if (entry.stale_at) stale_.erase({*entry.stale_at, id});
     entry.stale_at.reset();
-    if (entry.source == Source::self) return;
-    entry.stale_at = now + (entry.source == Source::gossip ? config_.staleness : config_.staleness * 2 / 3);
+    const bool by_links = entry.digest().upkeep == wire::Upkeep::by_links;
+    if (entry.source == Source::self || (by_links && !entry.cut_off_at && !entry.vouched_at)) return;
+    const base::Duration shorter = config_.staleness * 2 / 3;
+    entry.stale_at = entry.heard_at + (entry.source == Source::gossip ? config_.staleness : shorter);
+    if (by_links)
+        entry.stale_at = std::max(
+            *entry.stale_at, entry.vouched_at ? *entry.vouched_at + config_.staleness : *entry.cut_off_at + shorter);
     stale_.insert({*entry.stale_at, id});
 }
 
@@ -55,17 +75,18 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
     Entry entry = std::move(found->second);
     entries_.erase(found);
     if (entry.stale_at) stale_.erase({*entry.stale_at, id});
-    names_.erase(entry.digest.type, id);
+    names_.erase(entry.digest().type, id);
     if (cause == RemovalCause::unlisted) return entry;
-    bury(id, Tombstone{entry.digest.sequence,
+    bury(id, Tombstone{entry.digest().sequence,
                        cause,
-                       entry.digest.type,
+                       entry.digest().type,
                        {},
                        now + config_.staleness * 2,
                        entry.digests,
                        entry.accusations,
-                       entry.digest.started_unix_ms,
-                       entry.heard_at + config_.staleness});
+                       entry.digest().started_unix_ms,
+                       entry.heard_at + config_.staleness,
+                       now});
     return entry;
 }
 
@@ -90,11 +111,8 @@ void Table::unbury(const base::EndpointId& id) {
 
 std::optional<base::EndpointId> Table::displaceable(base::TimePoint now) const {
     if (stale_.empty()) return std::nullopt;
-    const base::EndpointId& id = stale_.begin()->second;
-    const auto refresh = static_cast<double>(config_.staleness.count()) / config_.refreshes;
-    const auto missed_two = base::Duration(static_cast<base::Duration::rep>(2.0 * refresh));
-    if (now - entries_.at(id).heard_at <= missed_two) return std::nullopt;
-    return id;
+    const auto& [stale_at, id] = *stale_.begin();
+    return stale_at - now < config_.staleness / 3 ? std::optional(id) : std::nullopt;
 }
 
 std::optional<base::EndpointId> Table::next_stale(base::TimePoint now) const {

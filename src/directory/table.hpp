@@ -2,9 +2,11 @@
 
 // The entries and the tombstones. An entry is a member's newest digest with its bytes as signed; a tombstone keeps the
 // sequence with which an entry was removed, so that late copies of old digests do not resurrect it, while a newer one
-// does. Bounds: entries_max and tombstones_max. A full table displaces the entry heard longest ago if that missed two
-// refreshes, and refuses the newcomer otherwise; a full set of tombstones displaces the one that ends first.
+// does. Bounds: entries_max and tombstones_max. A full table displaces the entry that would be stale first, if two
+// thirds of its time are over, and refuses the newcomer otherwise; a full set of tombstones displaces the one that ends
+// first.
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -19,22 +21,31 @@
 #include "directory/directory_types.hpp"
 #include "directory/fingerprint.hpp"
 #include "directory/names.hpp"
+#include "directory/statement_pool.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/digest.hpp"
 
 namespace grapevine::directory {
 
 struct Entry {
-    wire::Digest digest;
-    base::Bytes envelope;
-    FingerprintSum hash;
+    [[nodiscard]] const wire::Digest& digest() const { return *std::get_if<wire::Digest>(&statement->claim); }
+    [[nodiscard]] const base::Bytes& envelope() const { return statement->envelope; }
+    [[nodiscard]] bool names(const base::EndpointId& neighbor) const {
+        return std::ranges::find(digest().neighbors, neighbor) != digest().neighbors.end();
+    }
+
+    StatementRef statement;  // A digest.
     Source source = Source::gossip;
     base::TimePoint heard_at;
-    std::optional<base::TimePoint> stale_at;  // Never for this node itself.
-    base::TokenBucket digests;                // What the member may still say about itself,
-    base::TokenBucket accusations;            // and about others.
-    std::size_t hearsay_accusations = 0;      // Against this digest: rule 17 of directory.hpp.
-    bool is_update = false;                   // By gossip, so that the member has said it about when it was heard.
+    std::optional<base::TimePoint> stale_at;  // Never for this node itself, nor for a member that is kept by its links.
+    std::optional<base::TimePoint> cut_off_at;           // Since when (overlay.hpp).
+    std::optional<base::TimePoint> vouched_at;           // If it is or was linked only with a member that refreshes.
+    bool was_linked = false;                             // With this node, at any time.
+    base::TimePoint probed_at = base::TimePoint::min();  // Because it is cut off.
+    base::TokenBucket digests;                           // What the member may still say about itself,
+    base::TokenBucket accusations;                       // and about others.
+    std::size_t hearsay_accusations = 0;                 // Against this digest: rule 17 of directory.hpp.
+    bool is_update = false;  // By gossip, so that the member has said it about when it was heard.
     base::TimePoint grace_until = base::TimePoint::min();  // Rule 16.
     telemetry::Life life;
 };
@@ -49,17 +60,29 @@ struct Tombstone {
     base::TokenBucket accusations;
     std::uint64_t started_unix_ms = 0;   // Of the life that is buried.
     base::TimePoint other_lives_from{};  // By then, what its earlier lives said is stale everywhere.
+    base::TimePoint buried_at{};
+    // No neighbour has testified to its death, and it does not refresh its digest. So the same digest brings it back.
+    bool is_provisional = false;
     telemetry::Life life{};
+
+    [[nodiscard]] bool refuses(wire::Sequence offered) const {
+        return is_provisional ? offered < sequence : offered <= sequence;
+    }
 };
+
+enum class Linked : std::uint8_t { no, yes };
 
 class Table {
 public:
     Table(const Config& config, telemetry::Ledger& ledger) : config_(config), ledger_(ledger) {}
 
     // Makes or replaces the entry. Room must have been made.
-    Entry& put(const wire::Statement& statement, Source source, base::TimePoint now);
+    Entry& put(StatementRef statement, Source source, base::TimePoint now);
     // It was heard of at that earlier time.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
+    // What a survey has found. A member that is linked with this node does not go stale.
+    void set_linked(const base::EndpointId& id, Entry& entry, Linked linked, std::optional<base::TimePoint> vouched_at,
+                    base::TimePoint now);
     // A tombstone takes the entry's place, unless it is unlisted; the entry is returned.
     std::optional<Entry> remove(const base::EndpointId& id, RemovalCause cause, base::TimePoint now);
     // For a member that left before it was known, too.
@@ -79,6 +102,11 @@ public:
     [[nodiscard]] bool recently_removed(std::string_view type, std::string_view digits) const;
 
     [[nodiscard]] const std::map<base::EndpointId, Entry>& entries() const { return entries_; }
+    template <typename Visit>
+    void for_each(Visit visit) {
+        for (auto& [id, entry] : entries_)
+            visit(id, entry);
+    }
     [[nodiscard]] const Names& names() const { return names_; }
     [[nodiscard]] std::size_t tombstones() const { return tombstones_.size(); }
     [[nodiscard]] std::uint64_t tombstones_displaced() const { return tombstones_displaced_; }
@@ -86,7 +114,7 @@ public:
 private:
     using Expiry = std::set<std::pair<base::TimePoint, base::EndpointId>>;
 
-    void schedule(const base::EndpointId& id, Entry& entry, base::TimePoint now);
+    void schedule(const base::EndpointId& id, Entry& entry);
     void unbury(const base::EndpointId& id);
 
     const Config& config_;

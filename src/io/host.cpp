@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/units.hpp"
 #include "io/control/health_view.hpp"
 #include "io/files/fd.hpp"
 #include "io/net/announced_addrs.hpp"
@@ -78,14 +79,14 @@ base::Result<std::unique_ptr<Host>> Host::start(Runtime& runtime, const HostConf
 
 Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
     : runtime_(runtime),
+      share_(LoopShare::of(runtime)),
       listener_(listener),
       telemetry_(config.telemetry),
       leak_watch_(runtime, ledger_, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr, [this] { touch(); }),
       health_([this] { touch(); }),
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
-      advertise_(config.advertise),
-      sampler_(runtime.now()) {
+      advertise_(config.advertise) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
@@ -109,6 +110,10 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
     if (opened) {
         stack::Config stack = config.stack;
         if (telemetry_ != nullptr) stack.recorder = &telemetry_->recorder();
+        if (stack.mesh) {
+            stack.mesh->statements = &share_->statements();
+            stack.mesh->verified = &share_->verified();
+        }
         stack_ = std::make_unique<stack::Stack>(stack, key, rng_, ledger_);
         relays_ = std::make_unique<NodeRelays>(
             runtime_, key, ledger_, *stack_, config.relays, config.relay, relays_on_loopback(bound()),
@@ -377,7 +382,7 @@ void Host::sample_load() {
     load_due_ = now() + load_interval_;
     relays_->refresh();
     map_port();
-    const ProcessLoad process = sampler_.sample(now());
+    const ProcessLoad process = share_->load_of_node(now());
     wire::Load load = *budget_;
     load.cpu_millicores = process.cpu_millicores;
     load.memory_kib = process.memory_kib;
@@ -386,6 +391,16 @@ void Host::sample_load() {
 
 // Every node of the loop is late with it, and says so.
 void Host::judge_lag() {
+    const auto lateness = stack_->node().lateness(now());
+    if (lateness && !is_overloaded_) {
+        health_.raise(telemetry::HealthCode::overloaded, "",
+                      "its probes went out " + std::to_string(base::in_ms(*lateness)) +
+                          " ms late; it accuses nobody until it is on time again",
+                      now());
+    } else if (!lateness && is_overloaded_) {
+        health_.clear(telemetry::HealthCode::overloaded);
+    }
+    is_overloaded_ = lateness.has_value();
     const auto& slow = runtime_.lag().slow_turns().harmful;
     if (slow && now() - slow->ended < kLagShown) {
         if (lagged_ != slow->ended) {

@@ -24,13 +24,13 @@
 #include "base/socket_addr.hpp"
 #include "io/faults/faulty_network.hpp"
 #include "io/loop/runtime.hpp"
+#include "io/loop_share.hpp"
 #include "io/net/interfaces.hpp"
 #include "io/net/port_mapping.hpp"
 #include "io/net/side_sockets.hpp"
 #include "io/net/udp_socket.hpp"
 #include "io/relay/node_relays.hpp"
 #include "io/telemetry/leak_watch.hpp"
-#include "io/telemetry/load_sampler.hpp"
 #include "io/telemetry/node_telemetry.hpp"
 #include "stack/mesh_health.hpp"
 #include "stack/stack.hpp"
@@ -161,6 +161,7 @@ private:
     void map_port();
 
     Runtime& runtime_;
+    LoopShare::Ref share_;
     HostListener& listener_;
     NodeTelemetry* telemetry_;
     std::optional<wire::Load> budget_;  // Of a mesh node.
@@ -180,7 +181,6 @@ private:
     std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
     std::unique_ptr<PortMapping> port_mapping_;
     std::unique_ptr<InterfaceWatch> interfaces_;
-    LoadSampler sampler_;
     base::TimePoint load_due_{};
     std::optional<TaskId> turn_task_;
     std::optional<TaskId> finish_task_;
@@ -191,6 +191,7 @@ private:
     std::uint64_t unroutable_ = 0;
     std::uint64_t relayed_sources_ = 0;      // Datagrams from an address that stands for a relayed peer here.
     std::optional<base::TimePoint> lagged_;  // When the slow turn ended of which the health board tells.
+    bool is_overloaded_ = false;
 };
 
 }  // namespace grapevine::io

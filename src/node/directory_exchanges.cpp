@@ -1,5 +1,6 @@
 #include "node/directory_exchanges.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -22,11 +23,59 @@ void DirectoryExchanges::begin(const base::EndpointId& peer, std::uint32_t attem
     work.tell(std::move(begin));
 }
 
+void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach,
+                                         base::TimePoint now, Work& work) {
+    const bool is_newcomer = directory_.size() <= 1;
+    const bool leads = directory_.self() < peer;
+    const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
+    if (is_small ? leads : company == Company::had_none) return begin(peer, 1, work);
+    if (is_small) return;
+    // The other side begins first, if it sees a reason.
+    planned_[peer] = {now + kExchangePause * (leads || is_newcomer ? 1 : 4),
+                      reach == Reach::unknown_or_nat && !is_newcomer};
+}
+
+void DirectoryExchanges::spread(const std::vector<base::EndpointId>& neighbors, base::TimePoint now) {
+    for (const base::EndpointId& peer : neighbors)
+        planned_.try_emplace(peer, Planned{now + kExchangePause}).first->second.is_certain = true;
+}
+
+base::TimePoint DirectoryExchanges::due_of(const Planned& planned) const {
+    return std::clamp(late_until_, planned.due, planned.due + kPutOffMax);
+}
+
+bool DirectoryExchanges::seems_to_know_more(const base::EndpointId& peer) const {
+    const directory::Entry* entry = directory_.find(peer);
+    if (entry == nullptr || (entry->cut_off_at && entry->was_linked)) return true;
+    return std::ranges::any_of(entry->digest().neighbors,
+                               [&](const auto& id) { return directory_.find(id) == nullptr; });
+}
+
+void DirectoryExchanges::begin_planned(base::TimePoint now, Work& work) {
+    std::vector<base::EndpointId> peers;
+    std::erase_if(planned_, [&](const auto& item) {
+        const auto& [peer, planned] = item;
+        if (due_of(planned) > now) return false;
+        const bool is_wanted =
+            planned.is_certain || directory_.size() <= directory::kSmallMeshMax || seems_to_know_more(peer);
+        if (is_wanted && is_neighbor_(peer)) peers.push_back(peer);
+        return true;
+    });
+    for (const base::EndpointId& peer : peers)
+        begin(peer, 1, work);
+}
+
+void DirectoryExchanges::on_peer_up(const Peer& peer, base::TimePoint, Work& work) {
+    if (peer.standing == Standing::member && directory_.on_member_answered(peer.id))
+        work.post(MemberFound{peer.id}, {});
+}
+
 void DirectoryExchanges::on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now) {
     if (is_neighbor_(neighbor)) elsewhere_[neighbor] = {now + kAskedElsewhere, {}};
 }
 
 void DirectoryExchanges::on_deadline(base::TimePoint now, Work& work) {
+    begin_planned(now, work);
     std::vector<base::EndpointId> due;
     for (const auto& [peer, elsewhere] : elsewhere_)
         if (elsewhere.due <= now) due.push_back(peer);
@@ -45,6 +94,8 @@ void DirectoryExchanges::on_deadline(base::TimePoint now, Work& work) {
 
 std::optional<base::TimePoint> DirectoryExchanges::next_deadline() const {
     std::optional<base::TimePoint> next;
+    for (const auto& [peer, planned] : planned_)
+        next = base::earliest(next, due_of(planned));
     for (const auto& [peer, elsewhere] : elsewhere_)
         next = base::earliest(next, elsewhere.due);
     return next;
@@ -58,6 +109,7 @@ std::optional<Terms> DirectoryExchanges::terms(const wire::MeshFrame& frame) con
 void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                                   Work& work) {
     const auto& turn = std::get<wire::SyncTurn>(frame);
+    on_peer_up(from, now, work);
     auto it = open_.find(exchange);
     if (it == open_.end()) {
         if (exchange.is_ours()) return;  // It is over.
@@ -66,6 +118,7 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
             return work.tell(EndExchange{exchange, EndCause::refused});
         }
         ++counters_.served;
+        planned_.erase(from.id);
         tracer_.sync_served(exchange, from.id, turn, now);
         it = open_.try_emplace(exchange, Exchange{from.id, 0, {directory_, from.id, ledger_}}).first;
     }

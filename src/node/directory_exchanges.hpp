@@ -10,6 +10,13 @@
 //  3. A neighbour that keeps its link with this node and sends elsewhere may talk to another node with our key: it is
 //     asked what it has heard from us, after kAskedElsewhere; again soon while its answers hold what we did not say,
 //     and else at leisure, until it sends here again.
+//  4. One that is begun as a probe, or to mend a flaw, is not tried again: the directory has its own pace for that.
+//  5. spread() begins one with each neighbour, after a pause in which more news may come.
+//  6. With a new neighbour one is begun at once: by a node that knows nobody or had no neighbour, and in a small mesh
+//     by the side with the smaller id. In a large mesh each join changes a dozen links, and each exchange would cost a
+//     handshake. So there it is begun after a pause, and only if the neighbour seems to know what this node does not,
+//     or if this node may be behind a NAT: neighbours say on such a session at which address they see it.
+//  7. While this node is late, those of rules 5 and 6 that have a pause wait, for kPutOffMax at most.
 
 #include <cstddef>
 #include <cstdint>
@@ -30,6 +37,8 @@ namespace grapevine::node {
 
 inline constexpr std::size_t kSyncsMax = 64;
 inline constexpr std::uint32_t kSyncAttemptsMax = 3;
+inline constexpr base::Duration kExchangePause = std::chrono::milliseconds(200);
+inline constexpr base::Duration kPutOffMax = std::chrono::seconds(10);
 inline constexpr base::Duration kAskedElsewhere = std::chrono::seconds(2);
 inline constexpr base::Duration kAskedElsewhereLater = std::chrono::seconds(20);
 
@@ -46,7 +55,13 @@ public:
                        IsNeighbor is_neighbor)
         : directory_(directory), tracer_(tracer), ledger_(ledger), is_neighbor_(std::move(is_neighbor)) {}
 
-    void begin(const base::EndpointId& peer, Work& work) { begin(peer, 1, work); }
+    // Rule 6.
+    enum class Company : std::uint8_t { had_none, had_some };
+    enum class Reach : std::uint8_t { is_public, unknown_or_nat };
+    void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::TimePoint now, Work& work);
+    void set_late(base::TimePoint until) { late_until_ = until; }
+    void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
+    void spread(const std::vector<base::EndpointId>& neighbors, base::TimePoint now);
     // Rule 3.
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
     void on_sends_here(const base::EndpointId& neighbor) { elsewhere_.erase(neighbor); }
@@ -60,6 +75,7 @@ public:
                   Work& work) override;
     void on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
                           base::TimePoint now, Work& work) override;
+    void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
 
     [[nodiscard]] std::size_t size() const { return open_.size(); }
     [[nodiscard]] const DirectoryExchangeCounters& counters() const { return counters_; }
@@ -71,12 +87,19 @@ private:
         directory::SyncSession session;
     };
     using Open = std::map<ExchangeId, Exchange>;
+    struct Planned {
+        base::TimePoint due;
+        bool is_certain = false;  // Else only if the peer seems to know more.
+    };
     struct Elsewhere {
         base::TimePoint due;
         std::optional<std::uint64_t> contests{};  // When it was asked last.
     };
 
     void begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);
+    [[nodiscard]] base::TimePoint due_of(const Planned& planned) const;
+    [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
+    void begin_planned(base::TimePoint now, Work& work);
     void on_turn(Open::iterator it, const wire::SyncTurn& turn, base::TimePoint now, Work& work);
 
     directory::Directory& directory_;
@@ -85,6 +108,8 @@ private:
     IsNeighbor is_neighbor_;
     Open open_;
     std::map<base::EndpointId, Elsewhere> elsewhere_;  // Neighbours that send there.
+    std::map<base::EndpointId, Planned> planned_;      // With neighbours.
+    base::TimePoint late_until_ = base::TimePoint::min();
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;
 };

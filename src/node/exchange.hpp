@@ -43,6 +43,7 @@ enum class Way : std::uint8_t {
     dial,        // That which this node dialled; it is dialled if need be.
     dial_again,  // The same, and once more if it is lost before anything was answered: the frame changes nothing there.
     existing,    // The newest that there is.
+    any,         // The same; one is dialled if there is none.
 };
 struct BeginExchange {
     ExchangeId exchange;

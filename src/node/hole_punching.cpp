@@ -91,7 +91,7 @@ void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Int
     if (is_seen && std::find(addresses.begin(), addresses.end(), from.remote) == addresses.end())
         addresses.insert(addresses.begin(), from.remote);
     if (addresses.size() > wire::kPunchAddrsMax) addresses.resize(wire::kPunchAddrsMax);
-    const Way way = is_neighbor_(introduce.to) ? Way::dial : Way::existing;
+    const Way way = is_neighbor_(introduce.to) ? Way::any : Way::existing;
     BeginExchange begin{work.next_exchange(), introduce.to, wire::PunchMe{from.id, std::move(addresses)}, Last::yes,
                         way};
     begin.since_0_2 = true;

@@ -121,7 +121,7 @@ TEST_F(HolePunchingTest, ANeighbourPassesOnWhoWaitsWhere) {
     EXPECT_EQ(passed[0].frame, wire::MeshFrame(wire::PunchMe{id(2), {at(2), at(7)}}));
     neighbors_ = {id(3)};
     receive({id(2), Standing::member, at(2)}, ExchangeId{3}, wire::Introduce{id(3), {}});
-    EXPECT_EQ(told<BeginExchange>()[1].way, Way::dial) << "but a neighbour, whom we reach";
+    EXPECT_EQ(told<BeginExchange>()[1].way, Way::any) << "but a neighbour, whom we reach";
 }
 
 TEST_F(HolePunchingTest, ForAThirdOneTheNatsAreOpenedAndNoMore) {

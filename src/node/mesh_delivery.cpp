@@ -48,8 +48,8 @@ std::optional<base::TimePoint> MeshDelivery::next_deadline() const {
 delivery::Standing MeshDelivery::standing(const base::EndpointId& id) const {
     if (directory_.is_suspected(id)) return delivery::Standing::suspected;
     const auto* entry = directory_.find(id);
-    return entry != nullptr && is_over_budget(entry->digest.load) ? delivery::Standing::over_budget
-                                                                  : delivery::Standing::good;
+    return entry != nullptr && is_over_budget(entry->digest().load) ? delivery::Standing::over_budget
+                                                                    : delivery::Standing::good;
 }
 
 delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Resolution found) {

@@ -81,7 +81,7 @@ fabric::OwnFacts MeshFabric::facts() const {
         const directory::Entry* entry = directory_.find(id);
         if (entry == nullptr) continue;
         on_duty = on_duty || id == directory_.self();
-        facts.gateways.push_back({id, entry->digest.addrs});
+        facts.gateways.push_back({id, entry->digest().addrs});
     }
     if (!on_duty) return facts;
     if (admission_.closed()) {  // Rule 4.
@@ -91,7 +91,7 @@ fabric::OwnFacts MeshFabric::facts() const {
     }
     std::map<std::string, std::uint32_t> counts;
     for (const auto& [id, entry] : directory_.entries())
-        ++counts[entry.digest.type];
+        ++counts[entry.digest().type];
     for (auto& [type, count] : counts)
         facts.members.push_back({type, count});
     return facts;
@@ -165,8 +165,7 @@ std::optional<base::TimePoint> MeshFabric::next_deadline() const {
 
 fabric::Candidate MeshFabric::candidate(const base::EndpointId& id, base::TimePoint now) const {
     const directory::Entry& entry = *directory_.find(id);
-    const base::Duration age = id == directory_.self() ? base::Duration{} : now - entry.heard_at;
-    return {id, entry.digest, entry.envelope, age, directory_.self()};
+    return {id, entry.digest(), entry.envelope(), directory_.unheard_for(entry, now), directory_.self()};
 }
 
 fabric::Outcome MeshFabric::find(const base::EndpointId& id, base::TimePoint now) const {

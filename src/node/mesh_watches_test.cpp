@@ -89,8 +89,8 @@ TEST_F(MeshWatch, WhoAltersAByteIsFoundOutAndNothingOfItIsBelieved) {
         for (const auto& row : watcher.watches.rows("mesh2", at(2s))) {
             const auto* known = gateway_.directory.find(row.id);
             ASSERT_NE(known, nullptr) << "byte " << i;
-            EXPECT_EQ(row.sequence, known->digest.sequence) << "byte " << i;
-            EXPECT_EQ(row.type, known->digest.type) << "byte " << i;
+            EXPECT_EQ(row.sequence, known->digest().sequence) << "byte " << i;
+            EXPECT_EQ(row.type, known->digest().type) << "byte " << i;
         }
         const auto lied = watcher.take<WatchLied>();
         liars += lied.size();

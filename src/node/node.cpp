@@ -125,7 +125,12 @@ void Node::Impl::on_neighbor_up(const base::TopicId& topic, const base::Endpoint
     mesh_->remembered.forget(peer);
     work_.tell(MeshNeighborChanged{NeighborChange::up, peer});
     update_neighbors();
-    if (self_ < peer || mesh_->directory.size() <= 1) mesh_->exchanges.begin(peer, work_);  // Rule 2.
+    using enum DirectoryExchanges::Company;
+    using enum DirectoryExchanges::Reach;
+    const bool is_alone = mesh_neighbors().size() == 1;
+    mesh_->exchanges.on_new_neighbor(peer, is_alone ? had_none : had_some,
+                                     observed_.mapping() == paths::NatMapping::none ? is_public : unknown_or_nat, now_,
+                                     work_);
 }
 
 void Node::Impl::on_neighbor_down(const base::TopicId& topic, const base::EndpointId& peer,

@@ -6,8 +6,8 @@
 // Rules
 //  1. A mesh node takes part in the topic BLAKE3(mesh name), whose content is signed statements (wire/digest.hpp).
 //     Without a mesh it is a plain endpoint that only takes part in the application's topics.
-//  2. When the mesh gains a neighbour, the one with the smaller id opens a directory exchange with it: newcomers and
-//     healed partitions synchronise by difference. A node that knows nobody yet opens one in any case: where it
+//  2. When the mesh gains a neighbour, one of the two opens a directory exchange (directory_exchanges.hpp): newcomers
+//     and healed partitions synchronise by difference. A node that knows nobody yet opens one in any case: where it
 //     restarted before its neighbour had missed it, the neighbour gains nobody. Nor does a neighbour that sends to
 //     another node with our key, and no more to us: then we ask it what it has heard from us, once it has heard the
 //     other. And to a neighbour that says less of itself than another life of it did, that other word is sent.
@@ -27,6 +27,10 @@
 //     other networks to be its neighbours.
 // 10. Gossip passes a statement on only if the directory finds some merit in it. Else a flood of junk would use up the
 //     limits that honest neighbours have with each other, and refutations would be lost with it.
+// 11. Gossip does not pass on what it has carried lately. So if an exchange brings back a digest that the mesh has seen
+//     and forgotten, as after a short partition, this node begins an exchange with each of its neighbours.
+// 12. A member that was cut off and answers a probe (directory/probes.hpp) is asked to be a neighbour.
+// 13. While this node is late (paths/link_monitor.hpp), it accuses nobody and looks for no further neighbours.
 
 #include <functional>
 #include <memory>
@@ -283,6 +287,9 @@ public:
     // A name (`mesh1.broker.239dc9`), or 64 hex characters. Errors: not_found, or invalid when it fits several nodes.
     [[nodiscard]] base::Result<base::EndpointId> resolve(std::string_view name) const;
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
+    // Rule 13: by how much its probes were late; absent while it is on time.
+    [[nodiscard]] std::optional<base::Duration> lateness(base::TimePoint now) const;
+    [[nodiscard]] std::size_t members_of_type(std::string_view type) const;
     [[nodiscard]] std::size_t directory_size() const;
     [[nodiscard]] bool is_member(const base::EndpointId& id) const;
     // Of replies that the application gave or may yet give, until their senders say that they have them.

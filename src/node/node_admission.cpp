@@ -72,6 +72,7 @@ void Node::Impl::let_go(const base::EndpointId& peer) {
 
 void Node::Impl::on_session_began(const Peer& peer) {
     mesh_->admission.session_began(peer.id, peer.standing);
+    mesh_->watch_server.on_session_began(peer);
     if (mesh_->admission.closed() && peer.standing == Standing::member) on_introduced(peer.id);
     for (Service* service : mesh_->services)
         service->on_peer_up(peer, now_, work_);
@@ -79,6 +80,7 @@ void Node::Impl::on_session_began(const Peer& peer) {
 
 void Node::Impl::on_session_ended(const base::EndpointId& peer, Standing standing) {
     mesh_->admission.session_ended(peer, standing);
+    mesh_->watch_server.on_session_ended(peer);
     if (!gossip_.wants(peer)) let_go(peer);
 }
 
@@ -259,7 +261,7 @@ void Node::Impl::on_refused(const base::EndpointId& peer, std::string_view text)
 void Node::Impl::put_out_unadmitted() {
     std::vector<base::EndpointId> denied;
     for (const auto& [id, entry] : mesh_->directory.entries())
-        if (id != self_ && !mesh_->admission.admits(id, entry.digest, now_)) denied.push_back(id);
+        if (id != self_ && !mesh_->admission.admits(id, entry.digest(), now_)) denied.push_back(id);
     for (const auto& peer : mesh_neighbors())
         if (mesh_->admission.is_member(peer))
             (void)mesh_->admission.acquaint(peer);

@@ -75,6 +75,9 @@ public:
     void start();
     // Says where this node can be reached: its own addresses, where others see it, and its relay.
     void announce_addrs();
+    // The address book has only those members whom this node has dealt with. The directory has the others.
+    void look_up(const base::EndpointId& peer, base::TimePoint now);
+    [[nodiscard]] bool is_late() const { return now_ < monitor_.late_until(); }  // Rule 13.
     void observe(const base::EndpointId& by, const base::SocketAddr& address,
                  paths::Vantage vantage = paths::Vantage::node_port);
     void on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message);
@@ -267,6 +270,8 @@ private:
     void on_statement(const broadcast::Deliver& delivery);
     void on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by);
     void on_removed(const directory::EntryRemoved& removed);
+    void carry_out(MemberFound& found);
+    void broadcast_statement(const directory::BroadcastStatement& statement);
     void on_seed_doubted(const base::EndpointId& id);
     void replace_neighbor(const base::EndpointId& lost);
     void top_up_neighbors();

@@ -31,6 +31,7 @@ directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* 
     config.gossip_interval = mesh.gossip_interval;
     config.staleness = mesh.staleness;
     config.verified = mesh.verified;
+    config.statements = mesh.statements;
     config.contexts = contexts;
     config.admission = admission;
     config.witness = witness;
@@ -122,7 +123,7 @@ KnownPeers Node::known_peers(base::TimePoint now) const {
     if (!impl_->mesh_) return {};
     std::vector<wire::EndpointAddr> living;
     for (const auto& [id, entry] : impl_->mesh_->directory.entries())
-        if (id != impl_->self_ && !entry.digest.addrs.empty()) living.push_back({id, entry.digest.addrs});
+        if (id != impl_->self_ && !entry.digest().addrs.empty()) living.push_back({id, entry.digest().addrs});
     return {paths::choose_known(impl_->self_, std::move(living), impl_->mesh_->remembered.peers(now)),
             impl_->mesh_->fabric.known_gateways(now), impl_->book_.own().machine()};
 }
@@ -165,10 +166,9 @@ void Node::Impl::carry_out(DirectoryWork& work) {
 void Node::Impl::on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by) {
     std::visit(
         Overloaded{
-            [&](const directory::BroadcastStatement& e) {
-                (void)gossip_.broadcast(mesh_->topic, e.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
-                tracer_.broadcast_done(e);
-            },
+            [&](const directory::BroadcastStatement& e) { broadcast_statement(e); },
+            [&](const directory::ProbeMember& e) { mesh_->exchanges.begin_once(e.id, work_); },
+            [&](const directory::CompareWith& e) { mesh_->exchanges.begin_once(e.neighbor, work_); },
             [&](const directory::EntryAdded& e) {
                 const Within step(*this, tracer_.discovered(e.id, e.source));
                 on_known(e.id);
@@ -206,10 +206,26 @@ void Node::Impl::on_directory_effect(const directory::Effect& effect, const std:
             [&](const directory::Refused& e) {
                 if (e.refusal != directory::Refusal::other_life) return;
                 if (const directory::Entry* known = mesh_->directory.find(e.from))  // Rule 2.
-                    say({e.from}, mesh_->topic, whole(known->envelope));
+                    say({e.from}, mesh_->topic, whole(known->envelope()));
             },
         },
         effect);
+}
+
+void Node::Impl::broadcast_statement(const directory::BroadcastStatement& statement) {
+    const auto receipt =
+        gossip_.broadcast(mesh_->topic, statement.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
+    if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
+    tracer_.broadcast_done(statement);
+}
+
+// Rule 12.
+void Node::Impl::carry_out(MemberFound& found) {
+    if (left_) return;
+    if (mesh_neighbors().empty())
+        (void)gossip_.subscribe(mesh_->topic, {found.id}, now_, work_.gossip);
+    else
+        gossip_.ask_for_room(mesh_->topic, found.id, now_, work_.gossip);
 }
 
 // A member is known, or says something new of itself: its addresses are candidates, and a seed among them is live; but
@@ -217,7 +233,7 @@ void Node::Impl::on_directory_effect(const directory::Effect& effect, const std:
 void Node::Impl::on_known(const base::EndpointId& id) {
     const directory::Entry* entry = mesh_->directory.find(id);
     if (entry == nullptr || id == self_) return;
-    book_.learn(id, entry->digest.addrs, paths::AddressSource::directory, now_);
+    if (book_.knows(id)) book_.learn(id, entry->digest().addrs, paths::AddressSource::directory, now_);
     if (!mesh_neighbors().empty()) {
         mesh_->seeds.on_seed_live(id);
         tracer_.seed_live(id);
@@ -232,6 +248,7 @@ void Node::Impl::on_removed(const directory::EntryRemoved& removed) {
                              : died ? tracer_.died(removed.id, removed.accusers)
                                     : Tracer::Step());
     mesh_->watch_server.on_removed(removed.id, removed.cause, now_);
+    book_.learn(removed.id, removed.addrs, paths::AddressSource::directory, now_);
     DirectoryChanged changed;
     changed.change = entry_change(removed.cause);
     changed.id = removed.id;
@@ -281,7 +298,7 @@ void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
 
 // Rule 8.
 void Node::Impl::top_up_neighbors() {
-    const Topic* topic = now_ < mesh_->top_up_at ? nullptr : gossip_.find(mesh_->topic);
+    const Topic* topic = now_ < mesh_->top_up_at || is_late() ? nullptr : gossip_.find(mesh_->topic);
     if (topic == nullptr || !topic->membership().of_standing(now_)) return;
     const std::size_t neighbors = topic->membership().active().size();
     if (neighbors == 0 || neighbors >= kNeighborsWanted) return;
@@ -307,11 +324,11 @@ std::optional<wire::EndpointAddr> Node::Impl::pick_member(
     std::vector<base::EndpointId> ids;
     for (const auto& [id, entry] : mesh_->directory.entries()) {
         const bool taken = id == self_ || std::find(neighbors.begin(), neighbors.end(), id) != neighbors.end();
-        if (!taken && !entry.digest.addrs.empty() && fits(id, entry.digest)) ids.push_back(id);
+        if (!taken && !entry.digest().addrs.empty() && fits(id, entry.digest())) ids.push_back(id);
     }
     if (ids.empty()) return std::nullopt;
     const base::EndpointId& chosen = ids[rng_.index(ids.size())];
-    return wire::EndpointAddr{chosen, mesh_->directory.find(chosen)->digest.addrs};
+    return wire::EndpointAddr{chosen, mesh_->directory.find(chosen)->digest().addrs};
 }
 
 // With the first neighbour, the seeds in the directory are live.
@@ -329,7 +346,7 @@ void Node::Impl::on_seed_doubted(const base::EndpointId& id) {
 }
 
 void Node::Impl::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
-    if (!mesh_) return;
+    if (!mesh_ || (is_late() && reason == wire::AccusationReason::connection_lost)) return;
     mesh_->directory.on_neighbor_silent(peer, reason, now_);
     mesh_->directory.on_deadline(now_, work_.directory);
 }
@@ -366,6 +383,7 @@ void Node::Impl::say_to_lazy(const directory::Effects& effects) {
 }
 
 void Node::Impl::mesh_deadline() {
+    mesh_->exchanges.set_late(monitor_.late_until());
     mesh_->exchanges.on_deadline(now_, work_);
     mesh_->admission.on_deadline(now_, work_.admission);
     mesh_->delivery.outbox().on_deadline(now_, work_.outbox);
@@ -382,6 +400,8 @@ void Node::Impl::mesh_deadline() {
         const auto& quality = topic->broadcast().quality();
         mesh_->directory.set_counters(topic->broadcast().counters().payload_sent, quality.payload_received);
     }
+    mesh_->directory.set_observers(mesh_->watch_server.observers(), now_);
+    mesh_->directory.set_late(monitor_.late_until());
     mesh_->directory.on_deadline(now_, work_.directory);
     paths::SeedEffects joins;
     mesh_->seeds.on_deadline(now_, joins);

@@ -122,7 +122,14 @@ const paths::ObservedAddresses& Node::observed() const {
     return impl_->observed_;
 }
 
+void Node::Impl::look_up(const base::EndpointId& peer, base::TimePoint now) {
+    const directory::Entry* entry = mesh_ && peer != self_ ? mesh_->directory.find(peer) : nullptr;
+    if (entry != nullptr && !book_.vouches(paths::AddressSource::directory, peer, now))
+        book_.learn(peer, entry->digest().addrs, paths::AddressSource::directory, now);
+}
+
 std::vector<base::SocketAddr> Node::candidates(const base::EndpointId& peer, base::TimePoint now) const {
+    impl_->look_up(peer, now);
     std::vector<base::SocketAddr> dialled;
     std::vector<wire::TransportAddr> known;
     for (const base::SocketAddr& addr : impl_->book_.to_dial(peer, now)) {
@@ -140,6 +147,7 @@ std::vector<base::SocketAddr> Node::candidates(const base::EndpointId& peer, bas
 }
 
 std::vector<paths::Candidate> Node::addresses(const base::EndpointId& peer, base::TimePoint now) const {
+    impl_->look_up(peer, now);
     return impl_->book_.candidates(peer, now);
 }
 
@@ -152,7 +160,7 @@ std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId&
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
     std::vector<base::EndpointId> common, others;
-    for (const auto& neighbor : entry->digest.neighbors)
+    for (const auto& neighbor : entry->digest().neighbors)
         if (neighbor != self_) (is_mesh_neighbor(neighbor) ? common : others).push_back(neighbor);
     std::vector<base::EndpointId>& chosen = common.empty() ? others : common;
     rng_.shuffle(chosen);
@@ -161,7 +169,7 @@ std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId&
 }
 
 void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
-    if (!impl_->mesh_ || impl_->left_) return;
+    if (!impl_->mesh_ || impl_->left_ || lateness(now)) return;  // Then all dials are slow, and would each cause more.
     impl_->handle(now, out, [&] {
         for (const auto& via : impl_->introducers_to(peer))
             impl_->mesh_->punching.introduce(via, peer, impl_->work_);
@@ -185,7 +193,7 @@ void Node::Impl::find_relay_forms() {
                 relay_forms_.ours.emplace(relay, form);
     };
     for (const auto& [id, entry] : mesh_->directory.entries())
-        add(entry.digest.addrs);
+        add(entry.digest().addrs);
     for (const wire::EndpointAddr& gateway : mesh_->fabric.backbone().bootstrap())
         add(gateway.addrs);
 }
@@ -195,8 +203,8 @@ std::vector<wire::RelayUrl> Node::relays_of_others() const {
     if (!impl_->mesh_ || impl_->mesh_->config.type != kGatewayType) return {};
     const auto& members = impl_->mesh_->directory.entries();
     for (const auto& [id, entry] : members)
-        for (const wire::RelayUrl& relay : relays_of(entry.digest.addrs))
-            if (is_served(relay, entry.digest.addrs)) return {};
+        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs))
+            if (is_served(relay, entry.digest().addrs)) return {};
     for (const wire::EndpointAddr& gateway : impl_->mesh_->fabric.backbone().bootstrap())
         if (!members.contains(gateway.id))
             for (const wire::RelayUrl& relay : relays_of(gateway.addrs))
@@ -209,7 +217,7 @@ void Node::Impl::choose_witness_gateways() {
     std::erase_if(witness_gateways_, [&](const auto& id) { return mesh_->directory.find(id) == nullptr; });
     std::vector<base::EndpointId> others;
     for (const auto& [id, entry] : mesh_->directory.entries())
-        if (entry.digest.type == kGatewayType && id != self_ &&
+        if (entry.digest().type == kGatewayType && id != self_ &&
             std::find(witness_gateways_.begin(), witness_gateways_.end(), id) == witness_gateways_.end())
             others.push_back(id);
     rng_.shuffle(others);
@@ -226,8 +234,8 @@ std::vector<base::EndpointId> Node::Impl::witnesses_of(const base::EndpointId& p
     for (const auto& neighbor : mesh_neighbors()) {
         if (!dialled_.contains(neighbor)) continue;
         const bool is_common =
-            entry != nullptr && std::find(entry->digest.neighbors.begin(), entry->digest.neighbors.end(), neighbor) !=
-                                    entry->digest.neighbors.end();
+            entry != nullptr && std::find(entry->digest().neighbors.begin(), entry->digest().neighbors.end(),
+                                          neighbor) != entry->digest().neighbors.end();
         (is_common ? witnesses : others).push_back(neighbor);
     }
     rng_.shuffle(witnesses);
@@ -253,7 +261,7 @@ std::vector<wire::RelayUrl> Node::known_relays() const {
     std::map<wire::RelayUrl, std::size_t> named, users;
     if (!impl_->mesh_) return {};
     for (const auto& [id, entry] : impl_->mesh_->directory.entries())
-        for (const wire::RelayUrl& relay : relays_of(entry.digest.addrs))
+        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs))
             ++named[relay];
     for (const auto& [relay, count] : named)
         users[impl_->within_reach(relay)] += count;

@@ -29,10 +29,16 @@
 #include "wire/gossip.hpp"
 #include "wire/mesh.hpp"
 
+namespace grapevine::directory {
+class StatementPool;
+}
+
 namespace grapevine::node {
 
 // Whose members speak for their mesh among others (mesh_fabric.hpp).
 inline constexpr std::string_view kGatewayType = "gateway";
+// Whose members only observe their mesh.
+inline constexpr std::string_view kConsoleType = "console";
 
 // The wall clock at a moment of the monotonic one.
 using WallClock = std::function<base::WallTime(base::TimePoint)>;
@@ -72,6 +78,7 @@ struct MeshConfig {
     AdmissionConfig admission{};
     wire::Release release{};  // Of the program, told to others. Not told: nothing is said, as by release 0.1.0.
     KnownPeers known{};       // As known_peers() of this node's former life said.
+    directory::StatementPool* statements = nullptr;  // As `verified`; null: each node stores every digest itself.
 };
 
 struct Judgement {

@@ -116,6 +116,14 @@ const paths::AddressBook& Node::address_book() const {
     return impl_->book_;
 }
 
+std::optional<base::Duration> Node::lateness(base::TimePoint now) const {
+    return now < impl_->monitor_.late_until() ? std::optional(impl_->monitor_.lag()) : std::nullopt;
+}
+
+std::size_t Node::members_of_type(std::string_view type) const {
+    return impl_->mesh_ ? impl_->mesh_->directory.of_type(type).size() : 0;
+}
+
 std::size_t Node::directory_size() const {
     return impl_->mesh_ ? impl_->mesh_->directory.size() : 0;
 }
@@ -177,6 +185,9 @@ void append(std::vector<Figure>& figures, const directory::Directory& directory)
     append(figures, "directory.",
            {{"size", directory.size()},
             {"suspicions", directory.suspicions()},
+            {"cut_off", directory.cut_off()},
+            {"probes", c.probes},
+            {"comparisons", c.comparisons},
             {"accepted", c.accepted},
             {"emitted_first", c.emitted_first},
             {"emitted_change", c.emitted_change},
@@ -371,6 +382,7 @@ std::vector<Figure> Node::Impl::figures() const {
             {"silent", monitor_.counters().silent},
             {"recovered", monitor_.counters().recovered},
             {"unreachable_hints", monitor_.counters().hints},
+            {"late_ticks", monitor_.counters().late_ticks},
             {"stalls", monitor_.counters().stalls},
             {"endpoints_known", book_.size()},
             {"endpoints_displaced", book_.counters().endpoints_displaced},

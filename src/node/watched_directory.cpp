@@ -23,6 +23,12 @@ base::Duration staleness_of(std::uint32_t said_ms) {
     return std::clamp<base::Duration>(std::chrono::milliseconds(said_ms), kWatchedStalenessMin, kWatchedStalenessMax);
 }
 
+bool is_kept_by_links(base::ByteView envelope, base::VerificationMemo* verified) {
+    const auto statement = wire::open_statement(envelope, verified);
+    const auto* digest = statement ? std::get_if<wire::Digest>(&statement->claim) : nullptr;
+    return digest != nullptr && digest->upkeep == wire::Upkeep::by_links;
+}
+
 WatchedChange change_of(directory::RemovalCause cause) {
     switch (cause) {
         case directory::RemovalCause::left: return WatchedChange::left;
@@ -66,6 +72,7 @@ void WatchedDirectory::begin(const base::EndpointId& gateway) {
     begun_ = false;
     whole_ = false;
     listed_.clear();
+    unadmitted_.clear();
     rate_ = {};
 }
 
@@ -86,6 +93,7 @@ std::optional<std::string> WatchedDirectory::on_frame(const wire::WatchFrame& fr
         return "says more than " + std::to_string(kWatchedRate.per_second) + " a second";
     if (!begun_ && !std::holds_alternative<wire::WatchBegin>(frame)) return "did not begin with Begin";
     heard_at_ = now;
+    if (whole_ && now - retried_at_ >= kWatchBeat) retry_unadmitted(now, out);
     return std::visit(Overloaded{
                           [&](const wire::WatchBegin& e) { return on(e); },
                           [&](const wire::WatchTold& e) { return on(e, now, out); },
@@ -124,24 +132,41 @@ WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchTold& told, base::
     const base::Duration age = std::chrono::milliseconds(told.age_ms);
     ++counters_.told;
     counters_.bytes += told.statement.size();
-    if (age > directory_->config().staleness) {
+    if (age > directory_->config().staleness && !is_kept_by_links(told.statement, verified_)) {
         ++counters_.passed_over;
         return std::nullopt;
     }
     const auto seen = wire::glance(told.statement);
     const std::uint64_t before = directory_->counters().accepted;
+    const std::uint64_t denied = directory_->counters()[directory::Refusal::not_admitted];
     directory::Effects effects;
     directory_->on_statement(*gateway_, told.statement, directory::Source::gossip, now, effects);
     const bool accepted = directory_->counters().accepted != before;
     if (accepted) ++counters_.accepted;
     const bool digest = seen && !seen->accused;
+    if (digest && directory_->counters()[directory::Refusal::not_admitted] == denied)
+        unadmitted_.erase(seen->signer);
+    else if (digest && (unadmitted_.size() < kWatchedEntriesMax || unadmitted_.contains(seen->signer)))
+        unadmitted_[seen->signer] = told;
     if (accepted && digest) directory_->backdate(seen->signer, now - age);
     if (digest && !whole_ && directory_->find(seen->signer) != nullptr) listed_.insert(seen->signer);
     return apply(effects, out);
 }
 
+void WatchedDirectory::retry_unadmitted(base::TimePoint now, Changes& out) {
+    retried_at_ = now;
+    for (std::size_t left = std::min(unadmitted_.size(), kWatchedRetries); left > 0; --left) {
+        auto next = unadmitted_.upper_bound(retried_);
+        if (next == unadmitted_.end()) next = unadmitted_.begin();
+        retried_ = next->first;
+        const auto kept = unadmitted_.extract(next);
+        (void)on(kept.mapped(), now, out);
+    }
+}
+
 // Rule 4.
 void WatchedDirectory::on(const wire::WatchGone& gone, base::TimePoint now, Changes& out) {
+    unadmitted_.erase(gone.id);
     if (gone.cause == wire::WatchGoneCause::died && directory_->is_suspected(gone.id)) return;
     listed_.erase(gone.id);
     directory::Effects effects;

@@ -7,8 +7,8 @@
 //  1. A statement counts as it does in the own mesh: by its author's signature, for this mesh, newer than what is
 //     known; of a closed mesh admitted. So whoever tells can withhold, and not forge; the dead are so by their
 //     accusers' words.
-//  2. The age of an entry is what the gateway said, and our monotonic time since. What is older than the mesh's
-//     staleness is passed over.
+//  2. The age of an entry is what the gateway said, and our monotonic time since. A digest that should have been
+//     refreshed by now is passed over. A member that is kept by its links stays until the gateway says that it is gone.
 //  3. Nobody dies and nothing goes stale but within kWatchedFresh of a word of the gateway, when its word is whole:
 //     else a refutation could not be heard. What was known stays, as old as it is. Suspicions end with the gateway's
 //     word.
@@ -17,6 +17,8 @@
 //  5. A gateway whose stream has not this form, whose statements are not signed or of another mesh, or that says more
 //     than kWatchedRate, has broken a rule, which on_frame() names. What only was repeated, older or not admitted is
 //     passed over: mistakes and delays of others look like that.
+//  6. A digest that was not admitted may have come before the news of its authority, and its author does not repeat it.
+//     So it is kept, and judged again: kWatchedRetries of them in each kWatchBeat.
 //
 // Bounds: kWatchedEntriesMax members, and those of a directory. The key belongs to nobody: a directory has one.
 
@@ -40,6 +42,7 @@ namespace grapevine::node {
 inline constexpr std::size_t kWatchedEntriesMax = 8192;
 inline constexpr base::RateLimit kWatchedRate{2000,
                                               2 * kWatchedEntriesMax};  // Frames; the burst is a whole mesh twice.
+inline constexpr std::size_t kWatchedRetries = 64;
 inline constexpr base::Duration kWatchedFresh = std::chrono::milliseconds(250);
 // What a mesh may say of its own staleness; what is beyond counts as the nearest of these.
 inline constexpr base::Duration kWatchedStalenessMin = std::chrono::seconds(2);
@@ -81,6 +84,7 @@ private:
     Fault on(const wire::WatchBegin& begin);
     Fault on(const wire::WatchTold& told, base::TimePoint now, Changes& out);
     void on(const wire::WatchGone& gone, base::TimePoint now, Changes& out);
+    void retry_unadmitted(base::TimePoint now, Changes& out);
     void become_whole(base::TimePoint now, Changes& out);
     // The fault of a statement, if the effects show one.
     Fault apply(const directory::Effects& effects, Changes& out);
@@ -97,7 +101,10 @@ private:
     std::optional<base::EndpointId> gateway_;
     bool begun_ = false;
     bool whole_ = false;
-    std::set<base::EndpointId> listed_;  // Until the word is whole; some of the entries.
+    std::set<base::EndpointId> listed_;                       // Until the word is whole; some of the entries.
+    std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // Rule 6; at most kWatchedEntriesMax.
+    base::EndpointId retried_;                                // The last one of them,
+    base::TimePoint retried_at_;                              // and when.
     base::TokenBucket rate_;
     base::TimePoint heard_at_;
     WatchedCounters counters_;

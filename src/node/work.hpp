@@ -50,12 +50,16 @@ struct ListCame {
 
 // Some peer said at which address it sees this node.
 struct AddressObserved {};
+// A member that was cut off has answered a probe.
+struct MemberFound {
+    base::EndpointId id;
+};
 
 class Work {
-    using Queue =
-        base::EffectQueue<Tracer::Cause, GossipEffects, paths::LinkEffects, SeedWork, DirectoryWork, admission::Effects,
-                          fabric::Effects, fabric::ResolverEffects, delivery::OutboxEffects, delivery::InboxEffects,
-                          delivery::PublicationEffects, WatchEffects, Introduced, ListCame, AddressObserved>;
+    using Queue = base::EffectQueue<Tracer::Cause, GossipEffects, paths::LinkEffects, SeedWork, DirectoryWork,
+                                    admission::Effects, fabric::Effects, fabric::ResolverEffects,
+                                    delivery::OutboxEffects, delivery::InboxEffects, delivery::PublicationEffects,
+                                    WatchEffects, Introduced, ListCame, AddressObserved, MemberFound>;
     Queue queue_;
 
 public:

@@ -110,6 +110,13 @@ bool AddressBook::vouches(AddressSource source, const base::EndpointId& id, cons
     });
 }
 
+bool AddressBook::vouches(AddressSource source, const base::EndpointId& id, base::TimePoint now) const {
+    const auto endpoint = endpoints_.find(id);
+    return endpoint != endpoints_.end() && std::ranges::any_of(endpoint->second.addresses, [&](const Address& known) {
+               return known.vouched_until[index(source)] > now;
+           });
+}
+
 // Rule 4.
 void AddressBook::add_on_this_machine(std::vector<Candidate>& candidates) const {
     std::vector<Candidate> here;

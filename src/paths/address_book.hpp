@@ -92,6 +92,9 @@ public:
     // Whether this source vouches for the address.
     [[nodiscard]] bool vouches(AddressSource source, const base::EndpointId& id, const base::SocketAddr& addr,
                                base::TimePoint now) const;
+    [[nodiscard]] bool knows(const base::EndpointId& id) const { return endpoints_.contains(id); }
+    // Whether it vouches for any.
+    [[nodiscard]] bool vouches(AddressSource source, const base::EndpointId& id, base::TimePoint now) const;
     // Those to dial: at most dialled_max.
     [[nodiscard]] std::vector<base::SocketAddr> to_dial(const base::EndpointId& id, base::TimePoint now);
 

@@ -40,6 +40,11 @@ void LinkMonitor::unreachable(const base::EndpointId& peer, base::TimePoint now,
 }
 
 void LinkMonitor::on_deadline(base::TimePoint now, LinkEffects& out) {
+    if (!links_.empty() && now - next_tick_ > config_.lag_max) {
+        ++counters_.late_ticks;
+        lag_ = now - next_tick_;
+        late_until_ = std::max(late_until_, now + std::clamp(4 * lag_, config_.late_min, config_.late_max));
+    }
     for (auto& [peer, link] : links_)
         settle(peer, link, now, out);
     if (!links_.empty() && next_tick_ <= now) tick(now, out);
@@ -59,7 +64,8 @@ void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::TimePoi
     }
     if (now < link.probe->verdict_at) return;
     const SilenceCause cause = link.probe->cause;
-    if (now - link.probe->verdict_at > config_.stall_max) {
+    const bool is_late = now < late_until_ && now - link.heard_at < config_.silence_max;
+    if (is_late || now - link.probe->verdict_at > config_.stall_max) {
         ++counters_.stalls;
         probe(peer, link, now, config_.verdict, SilenceCause::silent, out);
         return;

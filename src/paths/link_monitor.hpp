@@ -7,13 +7,17 @@
 //  2. At a tick, a link not heard from for half a period is probed. A peer's probe proves life as well as an answer, so
 //     one probe per link and period suffices for both ends, whichever end's tick comes first.
 //  3. A probed link not heard from within `verdict` of the probe is Silent. The probe is an ack-eliciting QUIC packet,
-//     which QUIC retransmits by itself (RFC 9002, section 6.2), so 1.2 s cover several attempts even when packets are
-//     lost. A silent peer is thus noticed 1.7 to 2.7 s after its last packet.
+//     which QUIC retransmits by itself (RFC 9002, section 6.2), so 1 s covers several attempts even when packets are
+//     lost. A silent peer is thus noticed 1.5 to 2.5 s after its last packet.
 //  4. A hint that the peer is unreachable (ICMP) probes at once with the short verdict: a dead process on a live host
 //     is noticed in a fraction of a second. The hint alone decides nothing, since it can be forged.
 //  5. A verdict that comes later than `stall_max` after it was due says that this process did not run, not that the
 //     peers were silent: their answers may wait unread. All open probes start again.
-//  6. Silent is said once per silence; when such a link is heard again, Recovered is said once.
+//  6. A tick that comes more than `lag_max` after it was due says that this process is *late*: it is short of CPU time,
+//     and so may its peers be. It counts as late for four times that delay, within `late_min` and `late_max`. Meanwhile
+//     probes start again instead of ending in Silent, unless the peer has been silent for `silence_max` (Dadgar,
+//     Phillips, Currey: "Lifeguard", 2018, section IV-A).
+//  7. Silent is said once per silence; when such a link is heard again, Recovered is said once.
 //
 // What was heard is pulled: before on_deadline, the owner reports for each link when a packet last came, so that the
 // arrival of a packet costs nothing here.
@@ -31,9 +35,14 @@ namespace grapevine::paths {
 
 struct LinkMonitorConfig {
     base::Duration period = std::chrono::seconds(1);
-    base::Duration verdict = std::chrono::milliseconds(1200);
+    base::Duration verdict = std::chrono::seconds(1);
     base::Duration verdict_short = std::chrono::milliseconds(300);
     base::Duration stall_max = std::chrono::milliseconds(500);
+    // Our own choice: with less delay on both sides, an answer still comes within the verdict.
+    base::Duration lag_max = std::chrono::milliseconds(200);
+    base::Duration late_min = std::chrono::milliseconds(1500);  // Until the next tick has shown whether it goes on.
+    base::Duration late_max = std::chrono::seconds(4);
+    base::Duration silence_max = std::chrono::seconds(10);
     std::size_t links_max = 256;
 };
 
@@ -65,6 +74,7 @@ struct LinkCounters {
     std::uint64_t recovered = 0;
     std::uint64_t hints = 0;
     std::uint64_t stalls = 0;
+    std::uint64_t late_ticks = 0;
     std::uint64_t refused_full = 0;
     friend bool operator==(const LinkCounters&, const LinkCounters&) = default;
 };
@@ -83,6 +93,9 @@ public:
     void on_deadline(base::TimePoint now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
+    // Rule 6: until when this process counts as late, and the delay of the last tick that was.
+    [[nodiscard]] base::TimePoint late_until() const { return late_until_; }
+    [[nodiscard]] base::Duration lag() const { return lag_; }
     [[nodiscard]] std::size_t size() const { return links_.size(); }
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
     // Calls visit(peer) for each link, in order of ids, so that the owner can report what it heard.
@@ -114,6 +127,8 @@ private:
     LinkMonitorConfig config_;
     base::BoundedMap<base::EndpointId, Link> links_;
     base::TimePoint next_tick_;
+    base::TimePoint late_until_ = base::TimePoint::min();
+    base::Duration lag_{};
     LinkCounters counters_;
 };
 

@@ -67,13 +67,10 @@ TEST(LinkMonitor, SilentOnceAfterTheVerdictAndRecoveredOnce) {
     Monitor m;
     m.monitor.link_up(id(1), at(0s));
     EXPECT_EQ(m.deadline(at(1s)), (LinkEffects{Probe{id(1)}}));
-    EXPECT_TRUE(m.deadline(at(2s)).empty());
-    EXPECT_EQ(m.monitor.next_deadline(), at(2200ms));
-    EXPECT_TRUE(m.deadline(at(2199ms)).empty());
-    EXPECT_EQ(m.deadline(at(2200ms)), (LinkEffects{Silent{id(1), 2200ms, SilenceCause::silent}}));
+    EXPECT_TRUE(m.deadline(at(1999ms)).empty());
+    EXPECT_EQ(m.deadline(at(2s)), (LinkEffects{Silent{id(1), 2s, SilenceCause::silent}, Probe{id(1)}}));
     EXPECT_EQ(m.deadline(at(3s)), (LinkEffects{Probe{id(1)}}));
-    EXPECT_TRUE(m.deadline(at(4s)).empty());
-    EXPECT_TRUE(m.deadline(at(4200ms)).empty());
+    EXPECT_EQ(m.deadline(at(4s)), (LinkEffects{Probe{id(1)}}));
     m.monitor.heard(id(1), at(4500ms));
     EXPECT_EQ(m.deadline(at(5s)), (LinkEffects{Recovered{id(1)}, Probe{id(1)}}));
     m.monitor.heard(id(1), at(5010ms));
@@ -82,7 +79,7 @@ TEST(LinkMonitor, SilentOnceAfterTheVerdictAndRecoveredOnce) {
     EXPECT_EQ(m.monitor.counters().recovered, 1U);
 }
 
-TEST(LinkMonitor, SilenceIsNoticedWithin1700To2700Milliseconds) {
+TEST(LinkMonitor, SilenceIsNoticedWithin1500To2500Milliseconds) {
     for (int phase = 0; phase < 1000; phase += 7) {
         Monitor m;
         m.monitor.link_up(id(1), at(0s));
@@ -95,8 +92,8 @@ TEST(LinkMonitor, SilenceIsNoticedWithin1700To2700Milliseconds) {
             for (const auto& effect : m.deadline(now))
                 if (std::holds_alternative<Silent>(effect)) silent = now;
         }
-        EXPECT_GE(silent - last, 1700ms) << phase;
-        EXPECT_LE(silent - last, 2700ms) << phase;
+        EXPECT_GE(silent - last, 1500ms) << phase;
+        EXPECT_LE(silent - last, 2500ms) << phase;
     }
 }
 
@@ -127,6 +124,16 @@ TEST(LinkMonitor, AHintShortensAnOpenVerdict) {
     EXPECT_EQ(m.deadline(at(1350ms)), (LinkEffects{Silent{id(1), 1350ms, SilenceCause::unreachable}}));
 }
 
+TEST(LinkMonitor, WhileItsTicksAreLateAPeerIsSilentOnlyAfterTenSeconds) {
+    Monitor m;
+    m.monitor.link_up(id(1), at(0s));
+    for (int second = 1; second <= 9; ++second)
+        EXPECT_EQ(m.deadline(at(1s * second + 300ms)), (LinkEffects{Probe{id(1)}})) << second;
+    EXPECT_EQ(m.monitor.lag(), 300ms);
+    EXPECT_EQ(m.monitor.late_until(), at(10800ms));
+    EXPECT_EQ(m.deadline(at(10300ms)).front(), LinkEffect(Silent{id(1), 10300ms, SilenceCause::silent}));
+}
+
 TEST(LinkMonitor, AStallOfThisProcessIsNotTheirSilence) {
     Monitor m;
     m.monitor.link_up(id(1), at(0s));
@@ -134,8 +141,7 @@ TEST(LinkMonitor, AStallOfThisProcessIsNotTheirSilence) {
     EXPECT_EQ(m.deadline(at(100s)), (LinkEffects{Probe{id(1)}}));
     EXPECT_EQ(m.monitor.counters().stalls, 1U);
     EXPECT_EQ(m.monitor.next_deadline(), at(101s));
-    m.deadline(at(101s));
-    EXPECT_EQ(m.deadline(at(101200ms)), (LinkEffects{Silent{id(1), 101200ms, SilenceCause::silent}}));
+    EXPECT_EQ(m.deadline(at(101s)).front(), LinkEffect(Silent{id(1), 101s, SilenceCause::silent}));
 }
 
 TEST(LinkMonitor, IsBounded) {

@@ -31,7 +31,13 @@ struct Cid {
     Cid() = default;
     explicit Cid(const ngtcp2_cid& cid) : Cid(base::ByteView(cid.data, cid.datalen)) {}
     explicit Cid(base::ByteView view);  // At most 20 bytes; what is longer is cut.
-    friend auto operator<=>(const Cid&, const Cid&) = default;
+    friend bool operator==(const Cid&, const Cid&) = default;
+    // Each packet is looked up by its id, and the first eight bytes nearly always decide.
+    friend bool operator<(const Cid& a, const Cid& b) {
+        const std::uint64_t left = base::first_word(a.bytes), right = base::first_word(b.bytes);
+        if (left != right) return left < right;
+        return a.length != b.length ? a.length < b.length : std::memcmp(&a.bytes, &b.bytes, sizeof a.bytes) < 0;
+    }
 };
 
 // The entries of one connection, to be taken out when it ends.

@@ -55,12 +55,12 @@ void MeshSessions::begin(node::BeginExchange begin, base::TimePoint now, Session
 
 void MeshSessions::request(Request request, base::TimePoint now, SessionEffects& out) {
     const base::EndpointId peer = request.begin.peer;
-    if (request.begin.way == node::Way::existing) {
+    if (const node::Way way = request.begin.way; way == node::Way::existing || way == node::Way::any) {
         const auto newest = std::find_if(sessions_.rbegin(), sessions_.rend(), [&](const auto& item) {
             return item.second.peer == peer && item.second.greeted;
         });
-        if (newest == sessions_.rend()) return fail(request, "there is no session", out);
-        return open(newest->first, newest->second, std::move(request), now, out);
+        if (newest != sessions_.rend()) return open(newest->first, newest->second, std::move(request), now, out);
+        if (way == node::Way::existing) return fail(request, "there is no session", out);
     }
     std::string error;
     Session* session = session_to(peer, now, error, out);

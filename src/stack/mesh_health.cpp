@@ -73,6 +73,7 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     looked_at_ = now;
     if (judge_twin(stack, board, now)) return;
     judge_relay(stack, board, now);
+    judge_strangers(stack, board, now);
     const std::vector<SeedRow> seeds = stack.seeds(now);
     if (stack.has_neighbor()) {
         footing_ = Footing::joined;
@@ -84,6 +85,20 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     }
     if (!alone_since_) alone_since_ = now;
     judge_alone(seeds, stack, board, now);
+}
+
+void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const std::uint64_t lately = stack.turned_away() - turned_away_;
+    if (lately >= kTurnedAwayMin) {
+        board.raise(HealthCode::strangers, "",
+                    "this node turns away many connections that prove nothing; if that is no mass start, somebody "
+                    "attacks it: see the figures quic.dropped_* of 'grapevine status --json'",
+                    now);
+    }
+    if (now < window_ends_) return;
+    if (lately < kTurnedAwayMin) board.clear(HealthCode::strangers);
+    turned_away_ += lately;
+    window_ends_ = now + kCrowdWindow;
 }
 
 // True where this node keeps out of the mesh because of it: then that is the one issue.

@@ -1,8 +1,8 @@
 #pragma once
 
 // Says of a node when it is not in its mesh, or not as it was told to be: the issues no_neighbor, mesh_lost, seed_*,
-// no_relay and duplicate_key of a health board, from what its stack shows. Drives nothing and needs no timer: it is
-// asked in turns that the node has anyway.
+// no_relay, duplicate_key and strangers of a health board, from what its stack shows. Drives nothing and needs no
+// timer: it is asked in turns that the node has anyway.
 //
 // Rules, with their reasons:
 //  1. Starting takes a moment: a node with seeds and no neighbour is `joining` for kAloneGrace, and only then an issue.
@@ -15,6 +15,8 @@
 //     restarted misses those whom it knew before (paths/remembered.hpp).
 //  5. Members that were dialled in vain are an issue if a relay would help: where both are behind NATs, and the mesh
 //     knows none. Each node for itself is well, and would never say so.
+//  6. A few connections that prove nothing are normal. kTurnedAwayMin of them within kCrowdWindow are an issue, until
+//     such a window has passed with fewer.
 
 #include <cstdint>
 #include <optional>
@@ -39,6 +41,8 @@ public:
     static constexpr base::Duration kLookEvery = std::chrono::seconds(1);
     static constexpr base::Duration kAloneGrace = std::chrono::seconds(10);
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);
+    static constexpr base::Duration kCrowdWindow = std::chrono::seconds(30);
+    static constexpr std::uint64_t kTurnedAwayMin = 100;
     static constexpr std::size_t kSeedsTold = 3;  // In the words of one issue.
     static constexpr std::size_t kMembersTold = 3;
 
@@ -50,6 +54,7 @@ public:
 private:
     bool judge_twin(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_relay(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    void judge_strangers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_alone(const std::vector<SeedRow>& seeds, const Stack& stack, telemetry::HealthBoard& board,
                      base::TimePoint now);
     void judge_seeds(const std::vector<SeedRow>& seeds, telemetry::HealthBoard& board, base::TimePoint now) const;
@@ -58,6 +63,8 @@ private:
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;
+    base::TimePoint window_ends_ = base::TimePoint::min();  // Rule 6,
+    std::uint64_t turned_away_ = 0;                         // and the count when it began.
 };
 
 }  // namespace grapevine::stack

@@ -344,7 +344,7 @@ std::vector<base::EndpointId> PeerHistory::beginning_with(std::string_view digit
 std::vector<base::EndpointId> PeerHistory::unanswered(base::TimePoint from, base::TimePoint until) const {
     std::vector<base::EndpointId> out;
     for (const auto& [id, entry] : peers_.all()) {
-        const std::deque<HistoryEvent>& events = entry.first.events;
+        const std::vector<HistoryEvent>& events = entry.first.events;
         const auto last = std::find_if(events.rbegin(), events.rend(), [](const HistoryEvent& event) {
             return event.kind == HistoryKind::connected || event.kind == HistoryKind::dial_failed;
         });

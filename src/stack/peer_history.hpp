@@ -16,7 +16,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -91,7 +90,7 @@ struct KnownSince {
 struct History {
     std::string name;  // As the peer was called last; empty: never.
     std::optional<KnownSince> known;
-    std::deque<HistoryEvent> events;
+    std::vector<HistoryEvent> events;
     std::vector<TriedAddress> tried;  // Oldest first.
     std::uint64_t forgotten = 0;      // Entries that went.
 };

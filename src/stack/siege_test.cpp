@@ -5,8 +5,10 @@
 
 #include <gtest/gtest.h>
 
+#include "stack/mesh_health.hpp"
 #include "stack/mesh_sessions.hpp"
 #include "stack/siege_testing.hpp"
+#include "telemetry/health_codes.hpp"
 #include "wire/delivery.hpp"
 
 namespace grapevine::stack {
@@ -188,6 +190,22 @@ TEST_F(Outsider, LearnsNothingInThousandsOfTries) {
     const auto session = greet(insider_, insider_ticket_);
     send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
     EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+}
+
+TEST_F(Outsider, IsAnIssueOfHealthWhileItComesInCrowds) {
+    MeshHealth health;
+    telemetry::HealthBoard board;
+    std::uint8_t next_peer = 10;
+    const auto is_told_after = [&](int connections, base::Duration time) {
+        for (int i = 0; i < connections; ++i)
+            connect(add_peer(next_peer++), wire::kGossipAlpn);
+        for (const auto end = now_ + time; now_ < end; run_for(1s))
+            health.check(victim_, board, now_);
+        return board.find(telemetry::HealthCode::strangers, "") != nullptr;
+    };
+    EXPECT_FALSE(is_told_after(10, 31s));
+    EXPECT_TRUE(is_told_after(110, 15s)) << victim_.turned_away();
+    EXPECT_FALSE(is_told_after(0, 61s));
 }
 
 TEST_F(Outsider, IsCutOffOnTheTopicBeforeAnythingIsSaid) {

@@ -342,7 +342,7 @@ TEST_F(Spans, AnIdleMeshIsSilentAtInfo) {
     traced.cluster.run_for(20s);
     take_more();
     all.clear();
-    traced.cluster.run_for(40s);  // Refreshes, shuffles and probes go on.
+    traced.cluster.run_for(40s);  // Shuffles and probes go on.
     take_more();
     for (const Told& told : all)
         ADD_FAILURE() << told.name() << " by node " << told.node;
@@ -351,7 +351,7 @@ TEST_F(Spans, AnIdleMeshIsSilentAtInfo) {
 TEST(SpansAtDebug, RefreshesAndHellosAreTold) {
     TracedCluster traced(9, Level::debug);
     traced.add("gateway", {});
-    traced.add("broker", {0});
+    traced.add("console", {0});  // So both report their load.
     ASSERT_TRUE(traced.cluster.run_until([&] { return traced.cluster.converged({0, 1}); }, 30s));
     traced.cluster.run_for(15s);
     const auto all = traced.take();

@@ -213,6 +213,12 @@ fabric::QuestionId Stack::ask(std::string_view name, base::TimePoint deadline, b
     return impl_->drive(now, [&](auto& out) { return impl_->node_.ask(name, deadline, now, out); });
 }
 
+std::uint64_t Stack::turned_away() const {
+    const quic::Counters& c = impl_->endpoint_.counters();
+    return c.dropped_unproven + c.dropped_source_limit + c.dropped_handshake_limit + c.dropped_connection_limit +
+           c.dropped_gaps;
+}
+
 bool Stack::has_neighbor() const {
     return !impl_->node_.mesh_neighbors().empty();
 }

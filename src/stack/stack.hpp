@@ -89,6 +89,8 @@ public:
 
     // In its mesh. Without one it hears and tells nothing.
     [[nodiscard]] bool has_neighbor() const;
+    // Connections so far that were refused or closed because of the limits for strangers (base/strangers.hpp).
+    [[nodiscard]] std::uint64_t turned_away() const;
     // How this node stands with the seeds of its mesh.
     [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
     // Another running node that has this node's key, while it was heard of lately (twin_silence.hpp).

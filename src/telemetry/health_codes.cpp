@@ -19,6 +19,8 @@ std::string_view name(HealthCode code) {
         case HealthCode::ticket_expires_soon: return "ticket_expires_soon";
         case HealthCode::ticket_expired: return "ticket_expired";
         case HealthCode::expelled: return "expelled";
+        case HealthCode::strangers: return "strangers";
+        case HealthCode::overloaded: return "overloaded";
         case HealthCode::loop_lag: return "loop_lag";
         case HealthCode::not_published: return "not_published";
         case HealthCode::fault_injected: return "fault_injected";

@@ -29,6 +29,8 @@ enum class HealthCode : std::uint8_t {
     ticket_expires_soon,  // The node's own.
     ticket_expired,
     expelled,        // Its ticket is revoked.
+    strangers,       // It turns many of them away.
+    overloaded,      // Its probes go out late.
     loop_lag,        // A callback kept the event loop.
     not_published,   // Commands on this machine may not find the node.
     fault_injected,  // On purpose, through the control socket.

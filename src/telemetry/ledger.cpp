@@ -46,7 +46,7 @@ constexpr KindText kKindTexts[] = {
     {"data_dir", "one a node"},
     {"descriptor", "few a node, one a client"},
     {"socket", "few a node, one a client"},
-    {"thread", "one of ours at most"},
+    {"thread", "one for each node at most"},
 };
 static_assert(std::size(kKindTexts) == kKinds);
 

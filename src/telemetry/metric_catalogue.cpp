@@ -309,6 +309,13 @@ constexpr Row kRows[] = {
     // The directory.
     {{"mesh.directory.size", "{node}", "Members known, this node included.", kGauge}, {}, {{"directory.size"}}},
     {{"mesh.directory.suspicions", "{node}", "Members under suspicion.", kGauge}, {}, {{"directory.suspicions"}}},
+    {{"mesh.directory.cut_off", "{node}", "Members to which no chain of neighbours leads.", kGauge},
+     {},
+     {{"directory.cut_off"}}},
+    {{"mesh.directory.probes", "{exchange}", "Probes of members that are no neighbours."}, {}, {{"directory.probes"}}},
+    {{"mesh.directory.comparisons", "{exchange}", "Exchanges that were begun because something seemed to be missing."},
+     {},
+     {{"directory.comparisons"}}},
     {{"mesh.directory.statements", "{statement}", "Statements accepted, forwarded and said, by kind."},
      "kind",
      {{"directory.accepted"},
@@ -371,6 +378,9 @@ constexpr Row kRows[] = {
     // The process.
     {kStalls, "cause", {{"loop.slow_turns", "slow_turn"}, {"loop.pauses", "pause"}}},
     {kStalls, {}, {{"paths.stalls"}}},
+    {{"mesh.loop.late_ticks", "{event}", "Rounds of probes that went out late, for want of CPU time."},
+     {},
+     {{"paths.late_ticks"}}},
     {{"mesh.loop.stall_longest", "s", "The longest time that the event loop stood still.", kGauge},
      "cause",
      {{"loop.longest_turn_us", "slow_turn"}, {"loop.longest_pause_us", "pause"}},

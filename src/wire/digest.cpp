@@ -48,6 +48,16 @@ base::Bytes read_ticket_field(Reader& in) {
     return {ticket.begin(), ticket.end()};
 }
 
+void write_upkeep(TrailingFields& fields, Upkeep upkeep) {
+    if (upkeep == Upkeep::mutual_refresh) return fields.absent();
+    fields.present().u8(static_cast<std::uint8_t>(upkeep));
+}
+
+Upkeep read_upkeep(Reader& in) {
+    if (!in.has_trailing("upkeep")) return Upkeep::mutual_refresh;
+    return static_cast<Upkeep>(std::min(in.u8("upkeep"), static_cast<std::uint8_t>(Upkeep::by_links)));
+}
+
 void write(Writer& out, const Digest& digest) {
     out.u8(digest.version);
     out.text(digest.mesh);
@@ -66,6 +76,8 @@ void write(Writer& out, const Digest& digest) {
     write_context(fields, digest.context);
     write_ticket(fields, digest.ticket);
     write_release(fields, digest.release);
+    write_upkeep(fields, digest.upkeep);
+    if (digest.is_observed) fields.present();
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -135,6 +147,8 @@ Digest read_digest(Reader& in, Check& check) {
     digest.context = read_context(in);
     digest.ticket = read_ticket_field(in);
     digest.release = read_release(in);
+    digest.upkeep = read_upkeep(in);
+    digest.is_observed = in.has_trailing("observed");
     return digest;
 }
 

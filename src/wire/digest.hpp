@@ -10,12 +10,13 @@
 //
 // Body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 · list of
 // addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU budget,
-// memory budget u32 · context · ticket · release. Body of an accusation (kind 2): version u8 · mesh · accused id (32
-// bytes) · sequence u64 · phase u8 · reason u8 · context. The context (wire/trace_codec.hpp) is that of the span in
-// which the author said it: it is signed with the rest, so that nobody on the way can move a statement to another
-// trace. The ticket is the author's admission to a closed mesh, the bytes of its envelope (wire/admission.hpp); in an
-// open mesh there is none. Context, ticket and release are TrailingFields (wire/postcard.hpp). With the longest names
-// and ticket, and as many direct addresses and neighbours as are allowed, a digest is still a statement.
+// memory budget u32 · context · ticket · release · upkeep u8 · observed (no bytes). Body of an accusation (kind 2):
+// version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 · context. The context
+// (wire/trace_codec.hpp) is that of the span in which the author said it: it is signed with the rest, so that nobody on
+// the way can move a statement to another trace. The ticket is the author's admission to a closed mesh, the bytes of
+// its envelope (wire/admission.hpp); in an open mesh there is none. The context and all after it are TrailingFields
+// (wire/postcard.hpp). With the longest names and ticket, and as many direct addresses and neighbours as are allowed, a
+// digest is still a statement.
 
 #include <compare>
 #include <cstddef>
@@ -58,6 +59,14 @@ struct Sequence {
 // What a later release adds reads as `present`.
 enum class Presence : std::uint8_t { present = 0, leaving = 1 };
 
+// How others know that the author is still there (directory/overlay.hpp). What a later release adds reads as
+// `by_links`.
+enum class Upkeep : std::uint8_t {
+    mutual_refresh = 0,  // It repeats its digest, and needs everybody else to do so. Release 0.1.0 has no other way.
+    refresh = 1,         // It repeats its digest.
+    by_links = 2,        // It speaks only of changes. Its neighbours name it for as long as they hear it.
+};
+
 struct Load {
     std::uint32_t cpu_millicores = 0;         // Own process, averaged since the last digest.
     std::uint32_t memory_kib = 0;             // Own process, resident.
@@ -81,6 +90,8 @@ struct Digest {
     base::TraceContext context{};
     base::Bytes ticket{};  // Unexamined, at most kAdmissionTicketMax; empty: none.
     Release release{};     // That the author runs.
+    Upkeep upkeep = Upkeep::mutual_refresh;
+    bool is_observed = false;  // Somebody follows the mesh through this node, and wants to see its members' loads.
     friend bool operator==(const Digest&, const Digest&) = default;
 };
 

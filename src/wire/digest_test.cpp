@@ -292,6 +292,20 @@ TEST(Digest, TheReleaseFollowsContextAndTicket) {
 }
 
 // Invariant 3: nothing unsigned or mis-signed opens.
+TEST(Digest, UpkeepAndObserversFollowTheRelease) {
+    Digest digest;
+    digest.mesh = digest.type = "a";
+    const base::Bytes old = body_of(sign(key_of(1), digest));
+    digest.upkeep = Upkeep::by_links;
+    digest.is_observed = true;
+    const Statement statement = sign(key_of(1), digest);
+    base::Bytes body = body_of(statement);
+    EXPECT_EQ(base::Bytes(body.begin() + static_cast<std::ptrdiff_t>(old.size()), body.end()), hex("000000010201"));
+    EXPECT_EQ(open_statement(statement.envelope).value(), statement);
+    body[body.size() - 2] = 9;  // Of a later release.
+    EXPECT_EQ(std::get<Digest>(open_statement(envelope(1, body)).value().claim).upkeep, Upkeep::by_links);
+}
+
 TEST(Statement, AnyChangedBitIsRefused) {
     const Statement statement = sign(key_of(1), accusation());
     for (std::size_t bit = 0; bit < statement.envelope.size() * 8; ++bit) {

@@ -172,6 +172,8 @@ void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
         relink(row.id, at);
         tell_arrival(row, viewer, at);
         remember_load(row, at);
+    } else if (infos_[row.id].missed) {
+        tell_arrival(row, viewer, at);  // After a partition it may be back with the digest that it had.
     }
 }
 

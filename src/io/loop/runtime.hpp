@@ -41,6 +41,8 @@ class io_context;
 
 namespace grapevine::io {
 
+class LoopShare;
+
 struct TaskId {
     std::uint64_t value = 0;
     friend auto operator<=>(const TaskId&, const TaskId&) = default;
@@ -125,6 +127,8 @@ public:
     // Scratch memory for reading sockets, `bytes` long at least, shared by all that read in this runtime, valid until
     // the turn ends. Untouched pages cost nothing.
     [[nodiscard]] std::span<std::uint8_t> scratch(std::size_t bytes);
+    // For LoopShare::of().
+    [[nodiscard]] std::weak_ptr<LoopShare>& share() { return share_; }
     // For services that are written on Asio itself.
     [[nodiscard]] boost::asio::io_context& context();
 
@@ -134,6 +138,7 @@ private:
     std::atomic<int> wake_fd_{-1};  // The same, for other threads.
     std::unique_ptr<Impl> impl_;
     LoopOwner owner_;
+    std::weak_ptr<LoopShare> share_;
     std::uint64_t exceptions_ = 0;
     base::Duration wall_skew_{};
 };

@@ -7,6 +7,8 @@
 namespace grapevine::apps {
 namespace {
 
+constexpr base::Duration kRateKnownFor = std::chrono::seconds(30);  // A node that nobody observes says only changes.
+
 using console::AlertRow;
 using console::NodeRow;
 
@@ -51,6 +53,8 @@ void TopPicture::observe(const console::World& world, const console::Moment& at)
         verdict_ = console::verdict_of(world);
         seen_ = world.version();
     }
+    for (auto& [id, node] : nodes_)
+        if (at_.now - node.row.digest.heard > kRateKnownFor) node.sent_per_s = node.received_per_s = std::nullopt;
     for (console::TimelineEvent& event : world.timeline().after(seen_event_)) {
         seen_event_ = event.seq;
         events_.push_front(std::move(event));

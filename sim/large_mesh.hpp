@@ -1,0 +1,57 @@
+#pragma once
+
+// One mesh of whole nodes, of any size, and what it promises at that size: for bench/scale.cpp and the tests. Nodes
+// start one after the other, each with a random earlier one as its seed. Links have 1 to 20 ms each way.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "base/time.hpp"
+#include "sim/stack_world.hpp"
+
+namespace grapevine::sim {
+
+// For each node and second.
+struct IdleCost {
+    double wakeups = 0;  // Deadlines and arrivals.
+    double packets = 0;  // Sent.
+    double bytes = 0;
+    double digests = 0;  // Broadcast.
+};
+
+class LargeMesh {
+public:
+    LargeMesh(std::size_t nodes, std::uint64_t seed);
+
+    // Each of these returns how long it took until every running node knew exactly the running nodes of its side.
+    // Absent: longer than `limit`.
+    std::optional<base::Duration> boot(base::Duration limit);  // Counted from the last start.
+    // Of random nodes, whose hosts fall silent.
+    std::optional<base::Duration> kill(std::size_t count, base::Duration limit);
+    // Cuts off the first `count` nodes.
+    std::optional<base::Duration> split(std::size_t count, base::Duration limit);
+    std::optional<base::Duration> heal(base::Duration limit);
+    std::optional<base::Duration> wait_until_whole(base::Duration limit);
+
+    IdleCost idle(base::Duration time);
+    // How often a node has removed a member that was running and on its side.
+    [[nodiscard]] std::uint64_t false_removals() const { return false_removals_; }
+    // The sum of a figure over the running nodes.
+    [[nodiscard]] std::uint64_t total(std::string_view figure) const;
+    [[nodiscard]] StackWorld& world() { return world_; }
+
+private:
+    [[nodiscard]] bool is_whole();
+    [[nodiscard]] bool are_together(std::size_t a, std::size_t b) const { return (a < apart_) == (b < apart_); }
+    [[nodiscard]] std::vector<std::size_t> running() const;
+
+    std::size_t nodes_;
+    StackWorld world_;
+    std::size_t apart_ = 0;  // Nodes below this number are cut off from the others.
+    std::uint64_t false_removals_ = 0;
+};
+
+}  // namespace grapevine::sim

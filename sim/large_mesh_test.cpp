@@ -1,0 +1,86 @@
+// What a mesh promises without a heartbeat, on whole nodes. bench/scale.cpp measures the same at larger sizes.
+
+#include "sim/large_mesh.hpp"
+
+#include <gtest/gtest.h>
+
+namespace grapevine::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kLargeMeshNodes = 48;  // Over directory::kSmallMeshMax.
+
+struct SettledMesh : LargeMesh {
+    explicit SettledMesh(std::size_t nodes = kLargeMeshNodes, std::uint64_t seed = 1) : LargeMesh(nodes, seed) {
+        EXPECT_TRUE(boot(5s));
+        idle(20s);
+    }
+};
+
+TEST(LargeMesh, AnIdleMeshSaysNothingAndANodeCostsWhatOneAmongTenDoes) {
+    SettledMesh ten(10);
+    SettledMesh many;
+    many.idle(60s);
+    const IdleCost small = ten.idle(300s);
+    const IdleCost large = many.idle(120s);
+    EXPECT_LT(large.digests, 0.001);
+    EXPECT_LT(large.packets, 1.3 * small.packets);
+    EXPECT_LT(large.bytes, 1.3 * small.bytes);
+    EXPECT_LT(large.wakeups, 1.3 * small.wakeups);
+    EXPECT_GT(many.total("directory.probes"), kLargeMeshNodes) << "random members are probed all the same";
+    EXPECT_EQ(many.wait_until_whole(0s), 0s);
+    EXPECT_EQ(many.false_removals(), 0U);
+}
+
+TEST(LargeMesh, ThoseWhoDieTogetherWithTheirNeighboursAreFound) {
+    SettledMesh half;
+    EXPECT_TRUE(half.kill(kLargeMeshNodes / 2, 10s));
+    EXPECT_EQ(half.false_removals(), 0U);
+    SettledMesh most(kLargeMeshNodes, 2);
+    EXPECT_TRUE(most.kill(kLargeMeshNodes * 4 / 5, 20s));
+    EXPECT_EQ(most.total("directory.stale"), 0U) << "by probes, not by waiting";
+}
+
+TEST(LargeMesh, ANodeThatIsCutOffForgetsEverybodyWithinTheStalenessAndAccusesNobodyWhenItIsBack) {
+    SettledMesh mesh;
+    EXPECT_TRUE(mesh.split(1, 30s));
+    const std::uint64_t refutations = mesh.total("directory.refutations");
+    EXPECT_TRUE(mesh.heal(10s));
+    mesh.idle(10s);
+    EXPECT_LE(mesh.total("directory.refutations") - refutations, 1U);
+    EXPECT_EQ(mesh.false_removals(), 0U);
+}
+
+// Gossip still knows the digests from the boot, and does not carry them again.
+TEST(LargeMesh, ASplitSoonAfterTheBootHeals) {
+    for (const std::size_t apart : {std::size_t{4}, kLargeMeshNodes / 2}) {
+        SettledMesh mesh;
+        EXPECT_TRUE(mesh.split(apart, 30s)) << apart;
+        EXPECT_TRUE(mesh.heal(10s)) << apart;
+        mesh.idle(40s);
+        EXPECT_EQ(mesh.wait_until_whole(0s), 0s) << apart;
+    }
+}
+
+// All run for a twentieth of the time only, each at moments of its own.
+TEST(LargeMesh, NodesThatAreShortOfTimeTakeNobodyForDead) {
+    SettledMesh mesh(24);
+    StackWorld& world = mesh.world();
+    for (std::size_t node = 0; node < world.size(); ++node)
+        world.pause(node);
+    for (std::size_t turn = 0; turn < 40 * world.size(); ++turn) {
+        world.resume(turn % world.size());
+        world.run_until(world.now() + 60ms);
+        world.pause(turn % world.size());
+    }
+    for (std::size_t node = 0; node < world.size(); ++node)
+        world.resume(node);
+    mesh.idle(10s);
+    EXPECT_GT(mesh.total("paths.late_ticks"), 0U);
+    EXPECT_EQ(mesh.false_removals(), 0U);
+    EXPECT_TRUE(mesh.kill(1, 5s)) << "and they notice deaths again";
+}
+
+}  // namespace
+}  // namespace grapevine::sim

@@ -1,0 +1,123 @@
+// Keeping the directory right without a heartbeat: surveys of the overlay, probes, and being late.
+
+#include <algorithm>
+#include <utility>
+
+#include "directory/directory.hpp"
+#include "directory/overlay.hpp"
+
+namespace grapevine::directory {
+
+namespace {
+
+// A survey takes about 0.2 µs for each member. These pauses keep surveys under a thousandth of a core.
+constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
+constexpr base::Duration kSurveyPausePerMember = std::chrono::milliseconds(1);
+constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(2);
+constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // For a digest to reach everybody.
+
+}  // namespace
+
+base::Duration Directory::patience() const {
+    return own_digest_.change_interval() + kGossipTime;
+}
+
+// Not at once: changes come in bursts.
+void Directory::want_survey(base::TimePoint now) {
+    own_digest_.set_members(size());
+    if (!own_digest_.speaks() || config_.upkeep != wire::Upkeep::by_links) return;
+    const base::Duration pause =
+        std::clamp(kSurveyPausePerMember * static_cast<std::int64_t>(size()), kSurveyPauseMin, kSurveyPauseMax);
+    survey_at_ = base::earliest(survey_at_, now + pause);
+}
+
+std::optional<base::TimePoint> Directory::survey_due() const {
+    if (!survey_at_) return std::nullopt;
+    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 6);
+}
+
+void Directory::survey(base::TimePoint now, Effects& out) {
+    ++counters_.surveys;
+    const Survey found = survey_overlay(table_, suspicions_, self_, own_digest_.neighbors(), patience(), now);
+    bool is_refresh_needed = false;
+    for (const auto& [id, entry, is_linked, vouched_at] : found.members) {
+        table_.set_linked(id, *entry, is_linked ? Linked::yes : Linked::no, vouched_at, now);
+        is_refresh_needed =
+            is_refresh_needed || (id != self_ && entry->digest().upkeep == wire::Upkeep::mutual_refresh);
+    }
+    for (const base::EndpointId& neighbor : own_digest_.neighbors())
+        is_refresh_needed = is_refresh_needed || table_.find(neighbor) == nullptr;
+    needs_refresh_ = is_refresh_needed;
+    const auto is_observed = [&](const Survey::Member& member) {
+        return member.id == self_ ? observers_ != Observers::none : member.entry->digest().is_observed;
+    };
+    const bool reports = size() <= kSmallMeshMax && std::ranges::any_of(found.members, is_observed);
+    own_digest_.set_reporting(reports ? Reporting::regular : Reporting::on_change, now);
+    choose_upkeep(now);
+    if (now >= late_until_) probes_.on_survey(found, suspicions_, patience(), now, out);
+    cut_off_ = found.members.size() - found.linked;
+    survey_at_.reset();
+    const bool goes_on = cut_off_ > 0 || now < late_until_;
+    if (goes_on || found.again_at) want_survey(now);
+    if (!goes_on && found.again_at) survey_at_ = std::max(*survey_at_, *found.again_at);
+}
+
+// Rule 19.
+void Directory::choose_upkeep(base::TimePoint now) {
+    if (config_.upkeep != wire::Upkeep::by_links) return;
+    using enum wire::Upkeep;
+    own_digest_.set_upkeep(observers_ == Observers::of_old_release ? mutual_refresh
+                           : needs_refresh_                        ? refresh
+                                                                   : by_links,
+                           now);
+}
+
+void Directory::set_observers(Observers observers, base::TimePoint now) {
+    if (std::exchange(observers_, observers) == observers) return;
+    own_digest_.set_observers(observers);
+    choose_upkeep(now);
+    want_survey(now);
+}
+
+void Directory::keep_up(base::TimePoint now, Effects& out) {
+    if (!own_digest_.speaks()) return;
+    const std::size_t before = out.size();
+    // Nobody goes stale, and no refresh begins, by a survey that is out of date.
+    const bool must_know = table_.next_stale(now) || (survey_at_ && own_digest_.due(now) == Occasion::refresh);
+    if (config_.upkeep == wire::Upkeep::by_links && (must_know || survey_due().value_or(base::TimePoint::max()) <= now))
+        survey(now, out);
+    const auto silent = probes_.on_deadline(table_, self_, own_digest_.neighbors(), now, out);
+    for (std::size_t i = before; i < out.size(); ++i)
+        ++(std::holds_alternative<ProbeMember>(out[i]) ? counters_.probes : counters_.comparisons);
+    for (const base::EndpointId& id : silent) {
+        if (suspicions_.find(id) != nullptr) continue;
+        const HeldAccusation held{id, wire::AccusationReason::unreachable, table_.find(id)->digest().sequence, now,
+                                  now};
+        accuse(held, Weight::none, now, out);
+    }
+}
+
+bool Directory::on_member_answered(const base::EndpointId& id) {
+    return probes_.on_answer(id);
+}
+
+bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
+    return !entry.cut_off_at || now < entry.heard_at + patience();
+}
+
+base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) const {
+    if (entry.source == Source::self) return {};
+    if (entry.digest().upkeep != wire::Upkeep::by_links) return now - entry.heard_at;
+    const auto since = entry.vouched_at ? entry.vouched_at : entry.cut_off_at;
+    return since ? now - std::max(*since, entry.heard_at) : base::Duration{};
+}
+
+// Rule 20.
+void Directory::set_late(base::TimePoint until) {
+    if (until == base::TimePoint::min() || until + kGossipTime <= late_until_) return;
+    own_digest_.postpone(until);
+    late_until_ = until + kGossipTime;  // Others who were late, too, say only then what they have put off.
+    probes_.postpone(late_until_);
+}
+
+}  // namespace grapevine::directory

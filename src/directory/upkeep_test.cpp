@@ -1,0 +1,232 @@
+// Rules 18 to 20: members that are kept by their links, probes, old releases, and being late.
+
+#include <gtest/gtest.h>
+
+#include "directory/directory_testing.hpp"
+#include "directory/reconcile.hpp"
+
+namespace grapevine::directory {
+namespace {
+
+using namespace testing;
+
+Bytes linked_digest(std::uint32_t n, std::uint64_t sequence, std::initializer_list<std::uint32_t> neighbors) {
+    wire::Digest said = digest(sequence);
+    said.upkeep = wire::Upkeep::by_links;
+    for (const std::uint32_t neighbor : neighbors)
+        said.neighbors.push_back(id(neighbor));
+    return wire::sign(key(n), said).envelope;
+}
+
+Config quiet_config() {
+    Config c = config();
+    c.upkeep = wire::Upkeep::by_links;
+    return c;
+}
+
+// 4 - 0 - 1 - 2 - 3, seen by node 0.
+struct Chain : Node {
+    explicit Chain(Config c = quiet_config()) : Node(0, std::move(c)) {
+        start();
+        run([&] { directory.set_neighbors({id(1), id(4)}, at(0s), out); });
+        hear(linked_digest(1, 1, {0, 2}), at(0s));
+        hear(linked_digest(2, 1, {1, 3}), at(0s));
+        hear(linked_digest(3, 1, {2}), at(0s));
+        hear(linked_digest(4, 1, {0}), at(0s));
+        run_until(at(10s));
+    }
+    // Runs until `until`, and those answer their probes for whom `answers` says so. Returns all effects.
+    template <typename Answers>
+    Effects live_until(TimePoint until, Answers answers) {
+        out.clear();
+        for (std::size_t seen = 0; *directory.next_deadline() <= until;) {
+            directory.on_deadline(*directory.next_deadline(), out);
+            for (; seen < out.size(); ++seen)
+                if (const auto* probe = std::get_if<ProbeMember>(&out[seen]); probe && answers(probe->id))
+                    directory.on_member_answered(probe->id);
+        }
+        return out;
+    }
+    Effects live_until(TimePoint until) {
+        return live_until(until, [](const EndpointId&) { return true; });
+    }
+};
+
+TEST(Upkeep, LinkedMembersStayForADayWithoutAWordAndAreProbedOnceAMinute) {
+    Chain node;
+    const Effects effects = node.live_until(at(24h));
+    EXPECT_EQ(node.directory.size(), 5U);
+    EXPECT_TRUE(pick<BroadcastStatement>(effects).empty());
+    EXPECT_TRUE(pick<CompareWith>(effects).empty());
+    EXPECT_NEAR(static_cast<double>(pick<ProbeMember>(effects).size()), 24 * 60, 60);
+    EXPECT_EQ(node.directory.unheard_for(*node.directory.find(id(3)), at(24h)), 0s);
+}
+
+TEST(Upkeep, MembersBehindALostLinkAreProbedAndAccused) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(24s), [](const EndpointId&) { return false; });
+    EXPECT_EQ(node.directory.counters().died, 2U);
+    EXPECT_EQ(node.directory.size(), 3U);
+}
+
+TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(29s));
+    EXPECT_EQ(node.directory.cut_off(), 2U);
+    EXPECT_FALSE(node.directory.vouches_for(*node.directory.find(id(3)), at(29s)));
+    node.live_until(at(31s));
+    EXPECT_EQ(node.directory.counters().stale, 2U);
+    EXPECT_FALSE(node.directory.contest(id(3), wire::Sequence{1}, at(31s)));
+    node.hear(linked_digest(3, 1, {2}), at(32s), Source::sync);
+    EXPECT_NE(node.directory.find(id(3)), nullptr);
+}
+
+TEST(Upkeep, ADigestAloneBuysNoProbeAndNoPlace) {
+    Chain node;
+    node.hear(linked_digest(7, 1, {1}), at(10s));  // Node 1 does not name it.
+    for (const ProbeMember& probe : pick<ProbeMember>(node.live_until(at(41s))))
+        EXPECT_NE(probe.id, id(7));
+    EXPECT_EQ(node.directory.find(id(7)), nullptr);
+}
+
+TEST(Upkeep, AFlawMakesComparisonsThatGetRareAndEndWhenItIsMended) {
+    Chain node;
+    node.hear(linked_digest(3, 2, {2, 8}), at(10s));
+    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(12s))).empty()) << "its digest may be on its way";
+    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(14s))).empty());
+    node.live_until(at(10min));
+    EXPECT_LE(pick<CompareWith>(node.live_until(at(20min))).size(), 11U);
+    node.hear(linked_digest(8, 1, {3}), at(20min), Source::sync);
+    node.live_until(at(20min + 1s));
+    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(30min))).empty());
+}
+
+TEST(Upkeep, TheDeadWhomALiarNamesAreFoundByRandomProbes) {
+    Chain node;
+    node.live_until(at(1h), [](const EndpointId& probed) { return probed != id(3); });
+    EXPECT_EQ(node.directory.find(id(3)), nullptr);
+    EXPECT_EQ(node.directory.size(), 4U);
+}
+
+TEST(Upkeep, AMemberBehindAFirewallRefutesOnceAnHourAtMost) {
+    Chain node;
+    std::uint64_t sequence = 1;
+    for (TimePoint now = at(11s); now < at(3h); now += 1s) {
+        node.live_until(now, [](const EndpointId& probed) { return probed != id(3); });
+        if (node.directory.is_suspected(id(3))) node.hear(linked_digest(3, ++sequence, {2}), now);
+    }
+    EXPECT_GE(sequence, 2U);
+    EXPECT_LE(sequence, 4U);
+    EXPECT_EQ(node.directory.size(), 5U);
+}
+
+TEST(Upkeep, ItRefreshesWhileAMemberOfTheOldReleaseIsThere) {
+    Chain node;
+    for (std::uint32_t round = 1; round <= 10; ++round) {
+        node.hear(signed_digest(9, round), at(10s * round));
+        node.live_until(at(10s * (round + 1)));
+        ASSERT_FALSE(node.said().empty()) << round;
+        EXPECT_EQ(node.said().back().upkeep, wire::Upkeep::refresh) << "and asks nobody else to";
+    }
+    node.live_until(at(160s));
+    EXPECT_EQ(node.said().back().upkeep, wire::Upkeep::by_links);
+    EXPECT_TRUE(pick<BroadcastStatement>(node.live_until(at(1h))).empty());
+}
+
+TEST(Upkeep, ItRefreshesWhileANeighbourHasNoEntry) {
+    Chain node;
+    node.run([&] { node.directory.set_neighbors({id(1), id(4), id(20)}, at(10s), node.out); });
+    node.live_until(at(70s));
+    EXPECT_GE(node.directory.counters().emitted_refresh, 6U);
+}
+
+TEST(Upkeep, AnObservedMeshReportsItsLoadWhileItIsSmall) {
+    Chain node;
+    node.directory.set_observers(Observers::some, at(10s));
+    node.live_until(at(70s));
+    ASSERT_GE(node.said().size(), 6U);
+    EXPECT_TRUE(node.said().back().is_observed);
+    EXPECT_EQ(node.said().back().upkeep, wire::Upkeep::by_links);
+    for (std::uint32_t n = 10; n < 10 + kSmallMeshMax; ++n)
+        node.hear(linked_digest(n, 1, {}), at(70s));
+    node.live_until(at(71s));
+    EXPECT_TRUE(pick<BroadcastStatement>(node.live_until(at(99s))).empty());
+}
+
+TEST(Upkeep, ALateNodePutsOffItsVerdictsButNotForEver) {
+    Chain node;
+    node.hear(signed_accusation(2, id(3), 1), at(10s));
+    for (TimePoint now = at(10s); now <= at(22s); now += 1s) {
+        EXPECT_EQ(node.directory.find(id(3)) != nullptr, now <= at(21s));
+        node.directory.set_late(now + 2s);
+        node.live_until(now);
+    }
+}
+
+TEST(Upkeep, ANodeThatStaysLateStillDropsThoseWhoAreCutOff) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    for (TimePoint now = at(10s); now <= at(37s); now += 1s) {
+        node.directory.set_late(now + 2s);
+        EXPECT_TRUE(pick<ProbeMember>(node.live_until(now)).empty());
+    }
+    EXPECT_EQ(node.directory.size(), 3U);
+}
+
+TEST(Upkeep, WhoHangsOnAMemberThatRefreshesStaysAsLongAsThatOne) {
+    Chain node;
+    node.hear(linked_digest(8, 1, {7}), at(10s));
+    wire::Digest refreshing = digest(1);
+    refreshing.upkeep = wire::Upkeep::refresh;
+    refreshing.neighbors = {id(8)};
+    for (; refreshing.sequence.value <= 10; ++refreshing.sequence.value) {
+        node.live_until(at(10s * refreshing.sequence.value));
+        node.hear(wire::sign(key(7), refreshing).envelope, at(10s * refreshing.sequence.value));
+    }
+    node.live_until(at(129s));
+    EXPECT_EQ(node.directory.size(), 7U);
+    node.live_until(at(130s));
+    EXPECT_EQ(node.directory.size(), 5U);
+}
+
+TEST(Upkeep, WordsOfLoadDoNotGrowWithTheMesh) {
+    const Config settings = quiet_config();
+    const base::SecretKey secret = key(0);
+    for (const std::size_t members : {std::size_t{10}, std::size_t{1000}, std::size_t{10'000}}) {
+        base::Rng rng(members);
+        OwnDigest own(settings, secret, rng);
+        own.start(at(0s));
+        own.set_members(members);
+        std::size_t words = 0;
+        const std::uint32_t seconds = 100 * static_cast<std::uint32_t>(members);
+        for (std::uint32_t second = 0; second < seconds; ++second) {
+            own.set_load({.cpu_millicores = 0, .memory_kib = 0, .cpu_budget_millicores = second}, at(1s * second));
+            if (const auto due = own.due(at(1s * second))) {
+                own.speak(*due, {}, at(1s * second));
+                ++words;
+            }
+        }
+        EXPECT_NEAR(static_cast<double>(words * members) / seconds, 2.0, 0.5) << members;
+    }
+}
+
+TEST(Upkeep, NodesThatShareAPoolHoldADigestOnce) {
+    StatementPool pool;
+    Config shared = quiet_config();
+    shared.statements = &pool;
+    {
+        Chain a(shared), b(shared);
+        EXPECT_EQ(a.directory.find(id(3))->statement, b.directory.find(id(3))->statement);
+        Bytes forged = linked_digest(5, 1, {});
+        a.hear(forged, at(10s));
+        forged[forged.size() - 70] ^= 1U;  // The same signature.
+        b.hear(forged, at(10s));
+        EXPECT_EQ(b.directory.find(id(5)), nullptr);
+    }
+    EXPECT_EQ(pool.size(), 1U);
+}
+
+}  // namespace
+}  // namespace grapevine::directory

@@ -1,0 +1,25 @@
+#include "io/loop_share.hpp"
+
+#include <algorithm>
+
+#include "io/telemetry/process_ledger.hpp"
+
+namespace grapevine::io {
+
+LoopShare::Ref LoopShare::of(Runtime& runtime) {
+    Ref share = runtime.share().lock();
+    if (!share) runtime.share() = share = std::make_shared<LoopShare>(runtime.now());
+    return share;
+}
+
+ProcessLoad LoopShare::load_of_node(base::TimePoint now) {
+    if (now < sample_after_) return load_;
+    sample_after_ = now + std::chrono::seconds(1);
+    const std::uint64_t alive = process_census().census[static_cast<std::size_t>(telemetry::Kind::node)].tally.alive();
+    const auto nodes = static_cast<std::uint32_t>(std::max<std::uint64_t>(alive, 1));
+    const ProcessLoad process = sampler_.sample(now);
+    load_ = {process.cpu_millicores / nodes, process.memory_kib / nodes};
+    return load_;
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,36 @@
+#pragma once
+
+// What the nodes of one loop have alike, and hold once: verified statements, and the load of their process. It lives as
+// long as one of them does, and belongs to the loop's thread.
+
+#include <memory>
+
+#include "base/verification_memo.hpp"
+#include "directory/statement_pool.hpp"
+#include "io/loop/runtime.hpp"
+#include "io/telemetry/load_sampler.hpp"
+
+namespace grapevine::io {
+
+class LoopShare {
+public:
+    // style: allow shared_ptr, because the owners are the hosts of one loop.
+    using Ref = std::shared_ptr<LoopShare>;
+    static Ref of(Runtime& runtime);
+
+    explicit LoopShare(base::TimePoint now) : sampler_(now) {}
+
+    [[nodiscard]] directory::StatementPool& statements() { return statements_; }
+    [[nodiscard]] base::VerificationMemo& verified() { return verified_; }
+    // The load of the process, divided by the number of its nodes. At most a second old.
+    [[nodiscard]] ProcessLoad load_of_node(base::TimePoint now);
+
+private:
+    directory::StatementPool statements_;
+    base::VerificationMemo verified_{256};  // Summaries and publications reach all nodes at about the same time.
+    LoadSampler sampler_;
+    ProcessLoad load_;
+    base::TimePoint sample_after_ = base::TimePoint::min();
+};
+
+}  // namespace grapevine::io
