@@ -20,6 +20,7 @@
 #include "apps/grapevine/supervisor/console_child.hpp"
 #include "apps/grapevine/supervisor/supervisor_control.hpp"
 #include "apps/grapevine/supervisor/supervisor_views.hpp"
+#include "apps/grapevine/supervisor/up_in_process.hpp"
 #include "apps/grapevine/supervisor/up_options.hpp"
 #include "apps/grapevine/supervisor/up_view.hpp"
 #include "base/encoding.hpp"
@@ -273,6 +274,7 @@ int run_up(const cli::Parsed& parsed) {
     options->cluster.programs = *programs;
     options->cluster.root = directory->path();
     raise_descriptor_limit();
+    if (options->in_process) return run_in_process(*options);
     io::Runtime runtime;
     Up up(runtime, *options);
     const int code = up.run();

@@ -59,11 +59,25 @@ base::Status read_alerts(const cli::Parsed& parsed, UpOptions& options) {
     return {};
 }
 
+base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
+    for (const std::string flag : {"--per-mesh", "--produce", "--respawn", "--closed", "--relays", "--allow-faults"})
+        if (parsed.has(flag)) return base::invalid(flag + ": cannot be together with --in-process");
+    const auto nodes = cli::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
+    if (!nodes) return tl::unexpected(nodes.error());
+    if (!parsed.has("--meshes")) return InProcessPlan{*nodes};
+    const auto meshes = cli::parse_number("--meshes", parsed.text("--meshes"), 1,
+                                          std::min<std::uint64_t>(*nodes, InProcessPlan::kMeshesMax));
+    if (!meshes) return tl::unexpected(meshes.error());
+    return InProcessPlan{*nodes, *meshes};
+}
+
 }  // namespace
 
 std::vector<cli::Flag> up_flags() {
     std::vector<cli::Flag> flags{
-        {"--meshes", cli::Arity::one, "N", "how many meshes, 1 to 16 (default 2)"},
+        {"--meshes", cli::Arity::one, "N", "how many meshes, 1 to 16 (default 2); with --in-process up to 256"},
+        {"--in-process", cli::Arity::one, "N",
+         "N nodes in this process, on one loop for each core: one mesh, or meshes of 100 if N is over 1000"},
         {"--per-mesh", cli::Arity::one, "LIST",
          "nodes of each, as TYPE=COUNT,... (default broker=3,gateway=2,compute=2,registry=2); at most 256 in all"},
         {"--for", cli::Arity::one, "TIME", "end after this long: 500ms, 60s, 5m, 2h (default: until Ctrl-C)"},
@@ -90,7 +104,13 @@ std::vector<cli::Flag> up_flags() {
 
 base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     UpOptions options;
-    const auto meshes = cli::parse_number("--meshes", parsed.text("--meshes", "2"), 1, Cluster::kMeshesMax);
+    if (parsed.has("--in-process")) {
+        const auto plan = parse_in_process(parsed);
+        if (!plan) return tl::unexpected(plan.error());
+        options.in_process = *plan;
+    }
+    const std::string meshes_text = options.in_process ? "1" : parsed.text("--meshes", "2");
+    const auto meshes = cli::parse_number("--meshes", meshes_text, 1, Cluster::kMeshesMax);
     const auto per_mesh = parse_per_mesh(parsed.text("--per-mesh", kDefaultPerMesh));
     if (!meshes || !per_mesh) return tl::unexpected(!meshes ? meshes.error() : per_mesh.error());
     options.cluster.meshes = *meshes;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "apps/grapevine/supervisor/cluster.hpp"
+#include "apps/grapevine/supervisor/in_process_plan.hpp"
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
@@ -18,6 +19,7 @@ namespace grapevine::apps {
 
 struct UpOptions {
     ClusterSpec cluster;
+    std::optional<InProcessPlan> in_process;  // Then only the programs and the root of `cluster` count.
     std::filesystem::path data_dir;
     std::optional<base::Duration> duration;
     bool json = false;

@@ -1,0 +1,162 @@
+#include "apps/grapevine/supervisor/in_process_cluster.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <deque>
+#include <thread>
+#include <utility>
+
+#include "apps/echo.hpp"
+#include "apps/grapevine/supervisor/cluster.hpp"
+#include "base/rng.hpp"
+#include "grapevine/loop.hpp"
+#include "grapevine/node.hpp"
+#include "grapevine/node_start.hpp"
+#include "io/host.hpp"
+#include "io/telemetry/process_ledger.hpp"
+
+namespace grapevine::apps {
+
+namespace {
+
+constexpr std::size_t kGatewaysOfMesh = 2;
+constexpr std::array<const char*, 3> kOtherTypes{"broker", "compute", "registry"};
+constexpr auto kBootStep = std::chrono::milliseconds(2);
+constexpr auto kCountWhileBroken = std::chrono::milliseconds(100);
+constexpr auto kCountWhileWhole = std::chrono::milliseconds(1000);
+
+}  // namespace
+
+class InProcessCluster::Worker {
+public:
+    struct Place {
+        std::size_t mesh = 0;
+        std::size_t rank = 0;  // In its mesh.
+    };
+
+    Worker(InProcessCluster& cluster, std::size_t number, std::deque<Place> places)
+        : cluster_(cluster), number_(number), waiting_(std::move(places)), rng_(number), thread_([this] { run(); }) {}
+    ~Worker() { thread_.join(); }
+    void stop() { loop_.stop(); }
+
+private:
+    struct Member {
+        Place place;
+        std::unique_ptr<Node> node;
+        [[nodiscard]] const node::Node& core() const { return NodeStart::host_of(*node).stack().node(); }
+    };
+
+    void run() {
+        const io::ProcessLife life(telemetry::Kind::thread);
+        // Unless the user asks for more: each node would tell of each other one.
+        if (std::getenv("MESH_LOG") == nullptr)
+            loop_.runtime().log().set_filter(telemetry::Filter(telemetry::Level::error));
+        loop_.post([this] { boot(); });
+        loop_.post([this] { count(); });
+        loop_.run();
+        members_.clear();
+    }
+
+    void boot() {
+        std::erase_if(joining_, [&](std::size_t index) { return note_if_joined(members_[index]); });
+        while (!waiting_.empty() && joining_.size() < kJoiningMax && error_.empty()) {
+            const auto options = options_for(waiting_.front());
+            if (!options) break;
+            start(waiting_.front(), *options);
+            waiting_.pop_front();
+        }
+        if (error_.empty() && !(waiting_.empty() && joining_.empty())) loop_.after(kBootStep, [this] { boot(); });
+    }
+
+    bool note_if_joined(const Member& member) {
+        if (member.place.rank > 0 && member.core().directory_size() < 2) return false;
+        const std::scoped_lock lock(cluster_.mutex_);
+        cluster_.tickets_[member.place.mesh].push_back(member.node->ticket());
+        if (member.place.rank == 0) cluster_.gateways_.push_back(member.node->ticket());
+        return true;
+    }
+
+    // Absent: its seeds are not there yet.
+    std::optional<NodeOptions> options_for(const Place& place) {
+        NodeOptions options;
+        options.mesh = Cluster::mesh_name(place.mesh);
+        const bool is_gateway = place.rank < kGatewaysOfMesh;
+        options.type = is_gateway ? "gateway" : kOtherTypes[(place.rank - kGatewaysOfMesh) % kOtherTypes.size()];
+        options.bind = {"127.0.0.1:0"};
+        if (place.rank == 0 && place.mesh < kReachableMeshes)
+            options.data_dir = cluster_.root_ / options.mesh / "gateway-1";
+        const std::scoped_lock lock(cluster_.mutex_);
+        const std::vector<std::string>& members = cluster_.tickets_[place.mesh];
+        const std::vector<std::string>& gateways = cluster_.gateways_;
+        if (place.rank > 3 * members.size() || (place.mesh > 0 && gateways.empty())) return std::nullopt;
+        if (place.rank > 0) options.seeds = {members[rng_.index(members.size())]};
+        if (is_gateway && place.mesh > 0) options.fabric_seeds = {gateways[rng_.index(gateways.size())]};
+        return options;
+    }
+
+    void start(const Place& place, const NodeOptions& options) {
+        auto node = Node::start(loop_, options);
+        if (const Status serves = node ? serve_echo(**node) : Status(tl::unexpected(node.error())); !serves) {
+            error_ = serves.error().message;
+            return;
+        }
+        joining_.push_back(members_.size());
+        members_.push_back({place, std::move(*node)});
+    }
+
+    void count() {
+        InProcessStatus status{.started = members_.size(), .error = error_};
+        for (const Member& member : members_) {
+            const node::Node& core = member.core();
+            const std::size_t members = core.directory_size() - core.members_of_type(node::kConsoleType);
+            if (members == cluster_.plan_.size_of(member.place.mesh)) ++status.whole;
+            if (core.lateness(loop_.runtime().now())) ++status.overloaded;
+        }
+        const bool is_whole = waiting_.empty() && status.whole == members_.size();
+        loop_.after(is_whole ? kCountWhileWhole : kCountWhileBroken, [this] { count(); });
+        const std::scoped_lock lock(cluster_.mutex_);
+        cluster_.statuses_[number_] = std::move(status);
+    }
+
+    InProcessCluster& cluster_;
+    std::size_t number_;
+    Loop loop_;
+    std::deque<Place> waiting_;
+    std::vector<Member> members_;
+    std::vector<std::size_t> joining_;  // Indexes of members.
+    std::string error_;
+    base::Rng rng_;
+    std::thread thread_;  // style: allow thread, because each core has a loop.
+};
+
+InProcessCluster::InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops)
+    : plan_(plan), root_(std::move(root)), tickets_(plan.meshes()), statuses_(std::min(loops, plan.nodes)) {
+    std::vector<std::deque<Worker::Place>> places(statuses_.size());
+    const bool keeps_meshes = plan.meshes() >= places.size();
+    std::size_t node = 0;
+    for (std::size_t mesh = 0; mesh < plan.meshes(); ++mesh)
+        for (std::size_t rank = 0; rank < plan.size_of(mesh); ++rank)
+            places[(keeps_meshes ? mesh : node++) % places.size()].push_back({mesh, rank});
+    for (auto& own : places)
+        workers_.push_back(std::make_unique<Worker>(*this, workers_.size(), std::move(own)));
+}
+
+InProcessCluster::~InProcessCluster() {
+    for (const auto& worker : workers_)
+        worker->stop();
+}
+
+InProcessStatus InProcessCluster::status() const {
+    const std::scoped_lock lock(mutex_);
+    InProcessStatus sum;
+    for (const InProcessStatus& status : statuses_) {
+        sum.started += status.started;
+        sum.whole += status.whole;
+        sum.overloaded += status.overloaded;
+        if (sum.error.empty()) sum.error = status.error;
+    }
+    return sum;
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,59 @@
+#pragma once
+
+// Meshes of real nodes in this process: each has its own key, socket and connections. There is one loop, in a thread of
+// its own, for each core.
+//
+// Rules:
+// 1. A mesh has two gateways; its other nodes are brokers, compute nodes and registries in turn. All answer with an
+//    echo. The first gateway of the first kReachableMeshes has a data directory, so that commands reach it.
+// 2. Where there are as many meshes as loops, each mesh is on one loop, and its digests are held once.
+// 3. A node's seed is a random node of its mesh that has joined. At most twice as many nodes are joining a mesh as
+//    have joined it, and at most kJoiningMax on a loop. So no seed is crowded, and a slow machine boots more slowly.
+// 4. The nodes end without a goodbye.
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "apps/grapevine/supervisor/in_process_plan.hpp"
+
+namespace grapevine::apps {
+
+struct InProcessStatus {
+    std::size_t started = 0;
+    std::size_t whole = 0;       // Nodes whose directory has as many members as their mesh; consoles do not count.
+    std::size_t overloaded = 0;  // Nodes whose probes are late.
+    std::string error{};         // Why a node did not start.
+};
+
+class InProcessCluster {
+public:
+    static constexpr std::size_t kReachableMeshes = 16;
+    static constexpr std::size_t kJoiningMax = 256;
+
+    // Begins the boot. Data directories: <root>/<mesh>/gateway-1.
+    InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops);
+    // Ends all nodes, and waits for their threads.
+    ~InProcessCluster();
+
+    // At most a second old.
+    [[nodiscard]] InProcessStatus status() const;
+    [[nodiscard]] std::size_t loops() const { return workers_.size(); }
+
+private:
+    class Worker;
+
+    const InProcessPlan plan_;
+    const std::filesystem::path root_;
+    mutable std::mutex mutex_;                       // For the three below.
+    std::vector<std::vector<std::string>> tickets_;  // By mesh: of nodes that have joined.
+    std::vector<std::string> gateways_;              // The first of each mesh.
+    std::vector<InProcessStatus> statuses_;          // By worker.
+    std::vector<std::unique_ptr<Worker>> workers_;
+};
+
+}  // namespace grapevine::apps

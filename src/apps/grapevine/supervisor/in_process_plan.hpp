@@ -1,0 +1,40 @@
+#pragma once
+
+// How `up --in-process` divides its nodes among meshes and loops, and whether they fit into this machine.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/result.hpp"
+
+namespace grapevine::apps {
+
+struct InProcessPlan {
+    static constexpr std::size_t kNodesMax = 1'000'000;
+    static constexpr std::size_t kMeshesMax = 256;
+    // Each node holds the directory of its mesh, so that one mesh takes memory and time by the square of its size.
+    static constexpr std::size_t kOneMeshUpTo = 1000;
+    static constexpr std::size_t kMeshSizeBeyond = 100;
+
+    std::size_t nodes = 1;
+    std::optional<std::size_t> chosen_meshes{};  // At most `nodes`.
+
+    [[nodiscard]] std::size_t meshes() const;
+    // Sizes differ by one at most. Meshes count from 0.
+    [[nodiscard]] std::size_t size_of(std::size_t mesh) const;
+    // At the peak, which is at the end of the boot. An estimate from measurements (docs/benchmarks.md).
+    [[nodiscard]] std::uint64_t memory_bytes() const;
+};
+
+struct MachineRoom {
+    std::uint64_t descriptors = 0;
+    std::optional<std::uint64_t> memory_bytes{};  // Absent: the kernel does not say.
+};
+// The limit of descriptors of this process; the memory that is available to it, within its control group.
+MachineRoom machine_room();
+
+// The error says how many nodes fit, and how to have more.
+base::Status check_room(const InProcessPlan& plan, const MachineRoom& room);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""`grapevine up --in-process`: real nodes on several loops of one process, reached by commands and shown by a console."""
+
+import json
+import resource
+import signal
+import subprocess
+import sys
+
+import cli_support as cli
+import console_support as consoles
+
+
+def converges_and_ends(home):
+    code, out, err = cli.run(home, "up", "--in-process", "7", "--meshes", "3", "--no-console", "--json", "--for", "5s",
+                             seconds=60)
+    found = json.loads(out)
+    assert code == 0 and found["converged"] and (found["whole"], found["meshes"]) == (7, 3), (code, out, err)
+    code, out, _ = cli.run(home, "up", "--in-process", "50", "--no-console", "--json", "--for", "1ms", seconds=60)
+    assert code == 3 and json.loads(out)["converged_ms"] is None, (code, out)
+
+
+def commands_reach_the_nodes(home):
+    with cli.Program(home, "up", "--in-process", "80", "--meshes", "2", "--no-console", "--json") as up:
+        gateway = ("--data-dir", json.loads(up.line(120))["data_dir"] + "/mesh1/gateway-1")
+        code, out, err = cli.run(home, "ls", "--json", *gateway)
+        assert code == 0 and len(json.loads(out)["nodes"]) == 40, (code, out, err)
+        cli.wait_until(lambda: cli.run(home, "request", "mesh2.broker", "hello", *gateway)[1].strip() == "hello", 30,
+                       "a broker of the other mesh echoes", look_ms=500)
+        assert up.end(signal.SIGTERM, 20) == 0, up.errors()
+
+
+def a_console_shows_them(home):
+    with cli.Program(home, "up", "--in-process", "40", "--meshes", "2", "--json", "--console", "127.0.0.1:0") as up:
+        cli.wait_until(lambda: "console  http" in up.errors(), 60, "the link is told")
+        console = consoles.Console(up.errors().partition("console  ")[2].split()[0])
+        for mesh in ("mesh1", "mesh2"):
+            cli.wait_until(lambda mesh=mesh: len(consoles.members(console, mesh)) >= 20, 60, f"it shows {mesh}")
+
+
+def what_does_not_fit_is_refused(home):
+    done = subprocess.run([cli.BIN / "grapevine", "up", "--in-process", "1000"], env=cli.clean_environment(home), text=True,
+                          capture_output=True, timeout=60, check=False,
+                          preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+    assert done.returncode == 1 and "so 56 nodes fit" in done.stderr and "ulimit -n 1200" in done.stderr, done
+    code, _, err = cli.run(home, "up", "--in-process", "1000000")
+    assert code == 1 and "nodes fit" in err, (code, err)
+    code, _, err = cli.run(home, "up", "--in-process", "10", "--closed")
+    assert code == 2 and "--closed: cannot be together with --in-process" in err, (code, err)
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([converges_and_ends, commands_reach_the_nodes, a_console_shows_them,
+                       what_does_not_fit_is_refused]))
