@@ -36,6 +36,7 @@ def a_console_shows_them(home):
         console = consoles.Console(up.errors().partition("console  ")[2].split()[0])
         for mesh in ("mesh1", "mesh2"):
             cli.wait_until(lambda mesh=mesh: len(consoles.members(console, mesh)) >= 20, 60, f"it shows {mesh}")
+        cli.wait_until(lambda: console.get("/api/world")["verdict"]["overall"] == "well", 60, "all is well")
 
 
 def what_does_not_fit_is_refused(home):
@@ -46,7 +47,7 @@ def what_does_not_fit_is_refused(home):
     code, _, err = cli.run(home, "up", "--in-process", "1000000")
     assert code == 1 and "nodes fit" in err, (code, err)
     code, _, err = cli.run(home, "up", "--in-process", "10", "--closed")
-    assert code == 2 and "--closed: cannot be together with --in-process" in err, (code, err)
+    assert code == 2 and "--closed: cannot be used with --in-process" in err, (code, err)
 
 
 if __name__ == "__main__":

@@ -186,7 +186,8 @@ void Plumtree::on(const EndpointId& from, wire::IHave&& message, TimePoint now, 
     for (const wire::Announcement& announcement : message.messages) {
         if (store_.seen(announcement.id, now)) continue;
         const Announcer announcer{from, announcement.round};
-        if (missing_.note(announcement.id, announcer, now + config_.graft_timeout_1) == MissingMessages::Noted::refused)
+        if (missing_.note(announcement.id, announcer, graft_at(config_.graft_timeout_1, now)) ==
+            MissingMessages::Noted::refused)
             ++counters_.announcements_refused;
     }
 }
@@ -269,10 +270,19 @@ void Plumtree::on_neighbor_down(const EndpointId& peer) {
     if (std::none_of(links_.begin(), links_.end(), waits)) dispatch_at_.reset();
 }
 
+void Plumtree::set_late(TimePoint until, Duration lag) {
+    late_until_ = until;
+    late_wait_ = std::min(kGraftLags * lag, config_.graft_timeout_late_max);
+}
+
+TimePoint Plumtree::graft_at(Duration timeout, TimePoint now) const {
+    return now + (now < late_until_ ? std::max(timeout, late_wait_) : timeout);
+}
+
 void Plumtree::on_deadline(TimePoint now, Effects& out) {
     store_.expire(now);
     if (dispatch_at_ && *dispatch_at_ <= now) dispatch(out);
-    while (const auto due = missing_.pop_due(now, now + config_.graft_timeout_2)) {
+    while (const auto due = missing_.pop_due(now, graft_at(config_.graft_timeout_2, now))) {
         set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);

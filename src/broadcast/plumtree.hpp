@@ -56,12 +56,15 @@ inline constexpr std::size_t kLazyQueueMax = 1024;
 // Messages that a new neighbour is told of, the latest ones; as many as fill one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
 
+inline constexpr int kGraftLags = 4;
+
 struct Config {
     // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
     // measured over its own scenarios, these halve the redundancy from changing senders at the same delivery hops.
     Duration graft_timeout_1 = 120ms;
-    Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
-    Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
+    Duration graft_timeout_2 = 110ms;      // Paper: smaller than the first, about a round trip.
+    Duration graft_timeout_late_max = 3s;  // Ours.
+    Duration dispatch_timeout = 5ms;       // iroh: announcements are batched for this long.
     // Ours: the same while more than `busy_messages` come within this time. Each batch costs a packet on every lazy
     // link, and announcements do not optimise the tree then.
     Duration dispatch_timeout_busy = 50ms;
@@ -166,6 +169,9 @@ public:
     void on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoint now, Effects& out);
     void on_neighbor_down(const EndpointId& peer);
 
+    // This node runs `lag` late until then, and so may others: a message that is missing is probably on its way. It is
+    // asked for after kGraftLags of them, at most after graft_timeout_late_max.
+    void set_late(TimePoint until, Duration lag);
     void on_deadline(TimePoint now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
@@ -195,6 +201,7 @@ private:
 
     void on_duplicate(const EndpointId& from, Effects& out);
     void accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out);
+    [[nodiscard]] TimePoint graft_at(Duration timeout, TimePoint now) const;
     [[nodiscard]] bool quiet_before(TimePoint now) const;
     [[nodiscard]] bool has_enough_eager() const;
     void optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken, Effects& out);
@@ -215,6 +222,8 @@ private:
     std::optional<TimePoint> dispatch_at_;
     TimePoint busy_until_ = TimePoint::min();  // A leaky bucket of messages.
     std::optional<TimePoint> accepted_at_;     // The latest first copy of a swarm message.
+    TimePoint late_until_ = TimePoint::min();
+    Duration late_wait_{};
     Quality quality_;
     Counters counters_;
 };

@@ -134,7 +134,7 @@ void Directory::on_deadline(base::TimePoint now, Effects& out) {
     decide_held(now, out);
     pass_verdicts(now, out);
     keep_up(now, out);
-    while (const auto stale = table_.next_stale(now))
+    while (const auto stale = next_stale(now))
         remove(base::EndpointId(*stale), RemovalCause::stale, {}, now, out);
     table_.drop_old_tombstones(now);
     forward_batch(now, out);
@@ -142,7 +142,7 @@ void Directory::on_deadline(base::TimePoint now, Effects& out) {
 }
 
 std::optional<base::TimePoint> Directory::next_deadline() const {
-    auto next = base::earliest(own_digest_.next_deadline(), table_.next_deadline());
+    auto next = base::earliest(own_digest_.next_deadline(), stale_due());
     next = base::earliest(next, suspicions_.next_deadline());
     next = base::earliest(next, health_.next_deadline());
     if (own_digest_.speaks()) {
@@ -225,6 +225,7 @@ Row Directory::row_of(const base::EndpointId& id, const Entry& entry, base::Time
     row.release = digest.release;
     row.age = entry.source == Source::self ? base::Duration::zero() : now - entry.heard_at;
     row.known_by = entry.source;
+    row.is_cut_off = !vouches_for(entry, now);
     if (const Suspicion* suspicion = suspicions_.find(id)) row.suspected_by = suspicion->accusers;
     return row;
 }

@@ -45,8 +45,9 @@
 //     provisional: after a partition, the digest that it had before brings it back.
 // 19. This node does repeat its digest while a member needs that, as one of release 0.1.0 does, or while one of its
 //     neighbours has no entry, as an iroh endpoint has not: no link would lead to it through that neighbour.
-// 20. While this node is late (set_late), refutations and answers may wait unread. So it passes no verdict, probes
-//     nobody, and says nothing of its load. A verdict waits for a third of the staleness window at most.
+// 20. While this node is late (set_late), digests and answers may wait unread. So it passes no verdict, lets nobody go
+//     stale, probes nobody, passes nothing on by rule 11, and says nothing of its load. A verdict waits for a third of
+//     the staleness window at most, and a stale entry for one more window.
 // 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
 //     would refresh its digest. Nobody goes stale for want of these words.
 //
@@ -215,6 +216,8 @@ private:
     [[nodiscard]] base::Duration patience() const;
     void want_survey(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> survey_due() const;
+    [[nodiscard]] std::optional<base::TimePoint> stale_due() const;
+    [[nodiscard]] std::optional<base::EndpointId> next_stale(base::TimePoint now) const;
     void survey(base::TimePoint now, Effects& out);
     void choose_upkeep(base::TimePoint now);
     void keep_up(base::TimePoint now, Effects& out);
@@ -235,7 +238,8 @@ private:
     Probes probes_;
     std::optional<base::TimePoint> survey_at_;
     std::size_t cut_off_ = 0;
-    bool needs_refresh_ = false;  // Rule 19, by the last survey.
+    bool needs_refresh_ = false;                         // Rule 19, by the last survey.
+    std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;
     base::TimePoint late_until_ = base::TimePoint::min();
     TwinWatch twins_;

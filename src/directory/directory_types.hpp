@@ -192,6 +192,7 @@ struct Row {
     base::Duration age{};  // Since the last digest, by this node's monotonic clock; zero for this node itself.
     Source known_by = Source::gossip;
     std::vector<Accuser> suspected_by;
+    bool is_cut_off = false;  // Nobody whom this node can hear vouches for it.
     friend bool operator==(const Row&, const Row&) = default;
 };
 

@@ -36,6 +36,16 @@ std::optional<base::TimePoint> Directory::survey_due() const {
     return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 6);
 }
 
+// Rule 20.
+std::optional<base::TimePoint> Directory::stale_due() const {
+    const auto due = table_.next_deadline();
+    return due ? std::optional(std::clamp(late_until_, *due, *due + config_.staleness)) : std::nullopt;
+}
+
+std::optional<base::EndpointId> Directory::next_stale(base::TimePoint now) const {
+    return stale_due().value_or(base::TimePoint::max()) <= now ? table_.next_stale(now) : std::nullopt;
+}
+
 void Directory::survey(base::TimePoint now, Effects& out) {
     ++counters_.surveys;
     const Survey found = survey_overlay(table_, suspicions_, self_, own_digest_.neighbors(), patience(), now);
@@ -45,8 +55,12 @@ void Directory::survey(base::TimePoint now, Effects& out) {
         is_refresh_needed =
             is_refresh_needed || (id != self_ && entry->digest().upkeep == wire::Upkeep::mutual_refresh);
     }
-    for (const base::EndpointId& neighbor : own_digest_.neighbors())
-        is_refresh_needed = is_refresh_needed || table_.find(neighbor) == nullptr;
+    const auto is_unlisted = [&](const base::EndpointId& id) { return table_.find(id) == nullptr; };
+    if (std::ranges::none_of(own_digest_.neighbors(), is_unlisted))
+        unlisted_counts_at_.reset();
+    else if (!unlisted_counts_at_ || (now < late_until_ && !needs_refresh_))  // Its digest may be on its way.
+        unlisted_counts_at_ = now + config_.staleness / 5;
+    is_refresh_needed = is_refresh_needed || (unlisted_counts_at_ && *unlisted_counts_at_ <= now);
     needs_refresh_ = is_refresh_needed;
     const auto is_observed = [&](const Survey::Member& member) {
         return member.id == self_ ? observers_ != Observers::none : member.entry->digest().is_observed;
@@ -57,7 +71,7 @@ void Directory::survey(base::TimePoint now, Effects& out) {
     if (now >= late_until_) probes_.on_survey(found, suspicions_, patience(), now, out);
     cut_off_ = found.members.size() - found.linked;
     survey_at_.reset();
-    const bool goes_on = cut_off_ > 0 || now < late_until_;
+    const bool goes_on = cut_off_ > 0 || now < late_until_ || unlisted_counts_at_ > now;
     if (goes_on || found.again_at) want_survey(now);
     if (!goes_on && found.again_at) survey_at_ = std::max(*survey_at_, *found.again_at);
 }
@@ -83,7 +97,7 @@ void Directory::keep_up(base::TimePoint now, Effects& out) {
     if (!own_digest_.speaks()) return;
     const std::size_t before = out.size();
     // Nobody goes stale, and no refresh begins, by a survey that is out of date.
-    const bool must_know = table_.next_stale(now) || (survey_at_ && own_digest_.due(now) == Occasion::refresh);
+    const bool must_know = next_stale(now) || (survey_at_ && own_digest_.due(now) == Occasion::refresh);
     if (config_.upkeep == wire::Upkeep::by_links && (must_know || survey_due().value_or(base::TimePoint::max()) <= now))
         survey(now, out);
     const auto silent = probes_.on_deadline(table_, self_, own_digest_.neighbors(), now, out);
@@ -118,6 +132,7 @@ void Directory::set_late(base::TimePoint until) {
     own_digest_.postpone(until);
     late_until_ = until + kGossipTime;  // Others who were late, too, say only then what they have put off.
     probes_.postpone(late_until_);
+    forward_at_ = std::max(forward_at_, late_until_);
 }
 
 }  // namespace grapevine::directory

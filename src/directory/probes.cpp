@@ -27,7 +27,9 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         const base::Duration cut_off = now - std::max(*entry->cut_off_at, entry->heard_at + patience);
         if (cut_off >= config_.staleness / 3) ++flaws;
         if (!entry->was_linked || linked_between > cut_off / kProbeWait) continue;
-        if (open_.size() >= kProbesMax || now < entry->probed_at + 2 * kProbeWait) continue;
+        if (open_.size() >= (survey.linked > 1 ? kProbesMax : kProbesAloneMax) ||
+            now < entry->probed_at + 2 * kProbeWait)
+            continue;
         entry->probed_at = now;
         begin(id, Reason::cut_off, now, out);
     }

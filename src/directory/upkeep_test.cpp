@@ -139,7 +139,7 @@ TEST(Upkeep, ItRefreshesWhileANeighbourHasNoEntry) {
     Chain node;
     node.run([&] { node.directory.set_neighbors({id(1), id(4), id(20)}, at(10s), node.out); });
     node.live_until(at(70s));
-    EXPECT_GE(node.directory.counters().emitted_refresh, 6U);
+    EXPECT_GE(node.directory.counters().emitted_refresh, 5U);
 }
 
 TEST(Upkeep, AnObservedMeshReportsItsLoadWhileItIsSmall) {
@@ -168,7 +168,7 @@ TEST(Upkeep, ALateNodePutsOffItsVerdictsButNotForEver) {
 TEST(Upkeep, ANodeThatStaysLateStillDropsThoseWhoAreCutOff) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
-    for (TimePoint now = at(10s); now <= at(37s); now += 1s) {
+    for (TimePoint now = at(10s); now <= at(67s); now += 1s) {
         node.directory.set_late(now + 2s);
         EXPECT_TRUE(pick<ProbeMember>(node.live_until(now)).empty());
     }

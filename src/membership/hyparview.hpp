@@ -189,6 +189,9 @@ public:
     // Says goodbye to all neighbours and forgets everything but the counters.
     void quit(TimePoint now, Effects& out);
 
+    // This node is short of CPU time until then. Unless it has fewer than refill_at_once_below neighbours, its requests
+    // get request_timeout_max, and it asks nobody else meanwhile: each try costs a handshake.
+    void set_late(TimePoint until);
     void on_deadline(TimePoint now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 

@@ -182,6 +182,16 @@ void HyParView::update_refill_timer(TimePoint now) {
     }
 }
 
+void HyParView::set_late(TimePoint until) {
+    if (active().size() < config_.refill_at_once_below) return;
+    request_timeout_ = config_.request_timeout_max;
+    for (Request& request : requests_)
+        if (request.kind != RequestKind::answer) request.until = request.sent + request_timeout_;
+    if (refill_at_) refill_at_ = std::max(*refill_at_, until);
+    for (Former& former : former_)
+        former.ask_at = std::max(former.ask_at, until);
+}
+
 void HyParView::on_deadline(TimePoint now, Effects& out) {
     expire_requests(now, out);
     if (shuffle_at_ && *shuffle_at_ <= now) {

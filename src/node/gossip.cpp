@@ -88,6 +88,11 @@ void Gossip::on_peer_lost(const base::TopicId& topic, const base::EndpointId& pe
     forward(topic, out);
 }
 
+void Gossip::set_late(base::TimePoint until, base::Duration lag) {
+    for (auto& [id, topic] : topics_)
+        topic.set_late(until, lag);
+}
+
 void Gossip::on_deadline(base::TimePoint now, GossipEffects& out) {
     for (auto& [id, topic] : topics_) {
         const auto deadline = topic.next_deadline();

@@ -70,6 +70,8 @@ public:
     // The same for one topic alone: it must not, or cannot, be spoken with the peer.
     void on_peer_lost(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
+    // This node is short of CPU time until then.
+    void set_late(base::TimePoint until, base::Duration lag);
     void on_deadline(base::TimePoint now, GossipEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 

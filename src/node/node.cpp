@@ -39,7 +39,7 @@ Node::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& rn
       limits_(admission::RateConfig{}),
       gossip_(key.id(), gossip_config(config), rng, ledger),
       book_(paths::AddressBookConfig{}),
-      monitor_(paths::LinkMonitorConfig{}),
+      monitor_(paths::LinkMonitorConfig{.rtt_of = config.rtt_of}),
       ports_for_(config.ports_for) {
     if (config.mesh) mesh_ = std::make_unique<MeshPart>(*config.mesh, config.incarnation, key, rng, ledger, *this);
 }
@@ -299,8 +299,9 @@ void Node::Impl::abandon(const base::EndpointId& peer) {
 }
 
 void Node::Impl::on_deadline() {
-    gossip_.on_deadline(now_, work_.gossip);
     monitor_.on_deadline(now_, work_.links);
+    if (is_late()) gossip_.set_late(monitor_.late_until(), monitor_.lag());
+    gossip_.on_deadline(now_, work_.gossip);
     std::vector<base::EndpointId> given_up;
     for (const auto& [peer, until] : silent_until_)
         if (until <= now_) given_up.push_back(peer);

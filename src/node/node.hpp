@@ -29,7 +29,7 @@
 //     limits that honest neighbours have with each other, and refutations would be lost with it.
 // 11. Gossip does not pass on what it has carried lately. So if an exchange brings back a digest that the mesh has seen
 //     and forgotten, as after a short partition, this node begins an exchange with each of its neighbours.
-// 12. A member that was cut off and answers a probe (directory/probes.hpp) is asked to be a neighbour.
+// 12. A member that was cut off and answers a probe (directory/probes.hpp) is asked to be a neighbour; one a second.
 // 13. While this node is late (paths/link_monitor.hpp), it accuses nobody and looks for no further neighbours.
 
 #include <functional>

@@ -143,7 +143,8 @@ public:
         std::vector<Service*> services;
         base::TimePoint top_up_at;  // Rule 8: not before.
         base::Duration top_up_backoff = kTopUpMin;
-        base::TimePoint resist_at;  // Rule 9: not before.
+        base::TimePoint resist_at;     // Rule 9: not before.
+        base::TimePoint ask_found_at;  // Rule 12: not before.
         base::TokenBucket denials_told;
         std::map<base::EndpointId, Denial> denials;  // The last ones; at most kDenialsKept.
         base::TokenBucket refusals_told;

@@ -221,7 +221,8 @@ void Node::Impl::broadcast_statement(const directory::BroadcastStatement& statem
 
 // Rule 12.
 void Node::Impl::carry_out(MemberFound& found) {
-    if (left_) return;
+    if (left_ || now_ < mesh_->ask_found_at) return;
+    mesh_->ask_found_at = now_ + std::chrono::seconds(1);
     if (mesh_neighbors().empty())
         (void)gossip_.subscribe(mesh_->topic, {found.id}, now_, work_.gossip);
     else

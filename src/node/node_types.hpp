@@ -278,6 +278,7 @@ struct DirectoryRow {
     base::Duration age{};   // Since its newest digest came in, on our monotonic clock.
     std::string known_via;  // "self", "gossip", "sync"; "watch" of another mesh.
     std::vector<base::EndpointId> suspected_by;
+    bool is_cut_off = false;  // No chain of neighbours leads to it: it may be dead.
 };
 
 // A named counter ("gossip.duplicates"); telemetry/metric_catalogue.hpp says what each is exported as.

@@ -26,6 +26,7 @@ DirectoryRow to_row(directory::Row& row) {
     out.messages_received = row.messages_received;
     out.release = row.release;
     out.age = row.age;
+    out.is_cut_off = row.is_cut_off;
     out.known_via = text_of(row.known_by);
     for (const auto& accuser : row.suspected_by)
         out.suspected_by.push_back(accuser.id);

@@ -50,6 +50,10 @@ public:
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
     void quit(base::TimePoint now, TopicEffects& out);
 
+    void set_late(base::TimePoint until, base::Duration lag) {
+        membership_.set_late(until);
+        broadcast_.set_late(until, lag);
+    }
     void on_deadline(base::TimePoint now, TopicEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 

@@ -64,6 +64,11 @@ void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::TimePoi
     }
     if (now < link.probe->verdict_at) return;
     const SilenceCause cause = link.probe->cause;
+    if (const auto rtt = config_.rtt_of && cause == SilenceCause::silent ? config_.rtt_of(peer) : std::nullopt) {
+        const base::TimePoint patient = link.probe->sent + std::min(kVerdictRoundTrips * *rtt, config_.verdict_max);
+        link.probe->verdict_at = std::max(link.probe->verdict_at, patient);
+        if (now < patient) return;
+    }
     const bool is_late = now < late_until_ && now - link.heard_at < config_.silence_max;
     if (is_late || now - link.probe->verdict_at > config_.stall_max) {
         ++counters_.stalls;

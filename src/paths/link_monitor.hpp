@@ -23,6 +23,7 @@
 // arrival of a packet costs nothing here.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <variant>
 #include <vector>
@@ -33,6 +34,8 @@
 
 namespace grapevine::paths {
 
+inline constexpr int kVerdictRoundTrips = 6;
+
 struct LinkMonitorConfig {
     base::Duration period = std::chrono::seconds(1);
     base::Duration verdict = std::chrono::seconds(1);
@@ -40,10 +43,14 @@ struct LinkMonitorConfig {
     base::Duration stall_max = std::chrono::milliseconds(500);
     // Our own choice: with less delay on both sides, an answer still comes within the verdict.
     base::Duration lag_max = std::chrono::milliseconds(200);
-    base::Duration late_min = std::chrono::milliseconds(1500);  // Until the next tick has shown whether it goes on.
-    base::Duration late_max = std::chrono::seconds(4);
+    base::Duration late_min = std::chrono::milliseconds(3500);  // Three more ticks: one may be on time by chance.
+    base::Duration late_max = std::chrono::seconds(5);
     base::Duration silence_max = std::chrono::seconds(10);
     std::size_t links_max = 256;
+    // The smoothed round trip of a link; may be empty. The verdict of rule 3 is at least kVerdictRoundTrips of them,
+    // and at most `verdict_max`: on a slow link, a probe waits behind other packets.
+    std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
+    base::Duration verdict_max = std::chrono::seconds(3);
 };
 
 // Send an ack-eliciting packet to the peer.

@@ -130,8 +130,17 @@ TEST(LinkMonitor, WhileItsTicksAreLateAPeerIsSilentOnlyAfterTenSeconds) {
     for (int second = 1; second <= 9; ++second)
         EXPECT_EQ(m.deadline(at(1s * second + 300ms)), (LinkEffects{Probe{id(1)}})) << second;
     EXPECT_EQ(m.monitor.lag(), 300ms);
-    EXPECT_EQ(m.monitor.late_until(), at(10800ms));
+    EXPECT_EQ(m.monitor.late_until(), at(12800ms));
     EXPECT_EQ(m.deadline(at(10300ms)).front(), LinkEffect(Silent{id(1), 10300ms, SilenceCause::silent}));
+}
+
+TEST(LinkMonitor, ASlowLinkGetsSixRoundTrips) {
+    Monitor m({.rtt_of = [](const auto&) { return 400ms; }});
+    m.monitor.link_up(id(1), at(0s));
+    m.deadline(at(1s));
+    EXPECT_TRUE(m.deadline(at(2s)).empty());
+    EXPECT_TRUE(m.deadline(at(3s)).empty());
+    EXPECT_EQ(m.deadline(at(3400ms)), (LinkEffects{Silent{id(1), 3400ms, SilenceCause::silent}}));
 }
 
 TEST(LinkMonitor, AStallOfThisProcessIsNotTheirSilence) {

@@ -42,6 +42,7 @@ json::object row_object(const stack::DirectoryRow& row) {
             {"version", row.release.text()},
             {"age_ms", json_ms(row.age)},
             {"known_via", row.known_via},
+            {"cut_off", row.is_cut_off},
             {"suspected_by", ids_of(row.suspected_by)}};
 }
 

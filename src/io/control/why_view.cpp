@@ -115,6 +115,7 @@ std::string verdict_of(const Host& host, const stack::Why& why) {
                 return "suspected by " + list_of(host, why.row->suspected_by) + "; its last word is " +
                        seconds_text(why.row->age) + " old; " + connection_text(why);
             }
+            if (why.row->is_cut_off) return "cut off: no chain of neighbours leads to it; " + connection_text(why);
             return "a member; its last word is " + seconds_text(why.row->age) + " old; " + connection_text(why);
         case stack::Acquaintance::elsewhere:
             return "a member of another mesh, as " +

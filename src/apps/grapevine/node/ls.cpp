@@ -58,6 +58,7 @@ States states_in(const object& directory) {
 Cell state_cell(const object& row, const States& states) {
     const std::size_t accusers = count_of(row, "suspected_by");
     if (accusers > 0) return {"suspected by " + std::to_string(accusers), Tint::warn};
+    if (const auto* cut = row.if_contains("cut_off"); cut != nullptr && *cut == true) return {"cut off", Tint::warn};
     const auto own = states.find(text_in(row, "name"));
     if (own == states.end() || own->second.empty() || own->second == "healthy") return {"ok", Tint::good};
     return {base::printable(own->second), own->second == "critical" ? Tint::bad : Tint::warn};

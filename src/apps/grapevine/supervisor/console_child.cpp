@@ -58,9 +58,8 @@ base::Status ConsoleChild::launch() {
                                      "--listen",
                                      listen_,
                                      "--store",
-                                     config_.directory.string(),
-                                     "--up",
-                                     config_.run_dir.string()};
+                                     config_.directory.string()};
+    if (!config_.run_dir.empty()) command.insert(command.end(), {"--up", config_.run_dir.string()});
     if (!config_.mesh.empty()) command.insert(command.end(), {"--mesh", config_.mesh, "--bind", "127.0.0.1:0"});
     if (!config_.entry.authority.empty()) command.insert(command.end(), {"--authority", config_.entry.authority});
     for (const std::filesystem::path& ticket : config_.entry.tickets)

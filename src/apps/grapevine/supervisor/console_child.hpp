@@ -45,7 +45,7 @@ public:
     struct Config {
         std::filesystem::path programs;     // Has the grapevine command.
         std::filesystem::path directory;    // Of the store.
-        std::filesystem::path run_dir;      // Of the supervisor that it asks.
+        std::filesystem::path run_dir;      // Of the supervisor that it asks; empty: there is none.
         std::string mesh;                   // Of which it is a node; empty: of none.
         Entry entry;                        // Empty: its mesh is open.
         std::optional<std::string> listen;  // An address and port.

@@ -150,6 +150,7 @@ InProcessCluster::~InProcessCluster() {
 InProcessStatus InProcessCluster::status() const {
     const std::scoped_lock lock(mutex_);
     InProcessStatus sum;
+    if (!tickets_.front().empty()) sum.seed = tickets_.front().front();
     for (const InProcessStatus& status : statuses_) {
         sum.started += status.started;
         sum.whole += status.whole;

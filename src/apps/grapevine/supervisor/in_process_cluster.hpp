@@ -27,6 +27,7 @@ struct InProcessStatus {
     std::size_t started = 0;
     std::size_t whole = 0;       // Nodes whose directory has as many members as their mesh; consoles do not count.
     std::size_t overloaded = 0;  // Nodes whose probes are late.
+    std::string seed{};          // A ticket of the first mesh, as soon as there is one.
     std::string error{};         // Why a node did not start.
 };
 

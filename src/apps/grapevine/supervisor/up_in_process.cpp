@@ -36,7 +36,6 @@ public:
                            [this](int) { stop(options_.duration ? verdict() : cli::Exit::done); });
         if (options_.json) states_.emplace(runtime_, STDOUT_FILENO);
         cluster_.emplace(plan_, options_.cluster.root, usable_cores());
-        if (options_.console) start_console();
         if (options_.duration) runtime_.at(began_ + *options_.duration, {}, [this] { on_time_over(); });
         look();
         runtime_.run();
@@ -48,15 +47,10 @@ private:
     void start_console() {
         const ClusterSpec& spec = options_.cluster;
         const auto listen = options_.console_listen ? std::optional(options_.console_listen->text()) : std::nullopt;
-        console_.emplace(runtime_,
-                         ConsoleChild::Config{spec.programs,
-                                              spec.root / "collector",
-                                              spec.root,
-                                              Cluster::mesh_name(0),
-                                              {},
-                                              listen,
-                                              options_.console_more},
-                         [this](const std::string& line) { say(line); });
+        ConsoleChild::Config config{spec.programs, spec.root / "collector", {}, Cluster::mesh_name(0), {},
+                                    listen,        options_.console_more};
+        config.more.insert(config.more.end(), {"--seed", status_.seed});
+        console_.emplace(runtime_, std::move(config), [this](const std::string& line) { say(line); });
         console_->start([this] {
             if (console_->running()) say("console  " + console_->link());
         });
@@ -69,7 +63,9 @@ private:
     void look() {
         if (stopping_) return;
         const bool was_whole = is_whole();
+        const bool was_overloaded = status_.overloaded > 0;
         status_ = cluster_->status();
+        if (options_.console && !console_ && !status_.seed.empty()) start_console();
         if (!status_.error.empty()) {
             remark("--in-process: " + std::to_string(status_.started) +
                    " nodes have started, and the next one has not: " + status_.error);
@@ -79,7 +75,10 @@ private:
         if (is_whole() && !was_whole) converged_after_ = runtime_.now() - broken_since_;
         if (was_whole && !is_whole()) broken_since_ = runtime_.now();
         if (is_whole() != was_whole && !(options_.json && options_.duration)) report();
-        if (!options_.json && inspect_terminal(STDOUT_FILENO).live) screen_.draw({line()});
+        if (!options_.json && inspect_terminal(STDOUT_FILENO).live)
+            screen_.draw({line()});
+        else if (!options_.json && was_whole && is_whole() && was_overloaded && status_.overloaded == 0)
+            report();
         runtime_.at(runtime_.now() + (is_whole() ? kLookWhileWhole : kLookWhileBroken), {}, [this] { look(); });
     }
 
@@ -93,7 +92,7 @@ private:
                            std::to_string(plan_.meshes()) + (plan_.meshes() == 1 ? " mesh; " : " meshes; ");
         text += is_whole() ? "converged in " + std::to_string(base::in_ms(converged_after_)) + " ms"
                            : std::to_string(status_.whole) + " know their whole mesh";
-        if (status_.overloaded > 0) text += "; " + std::to_string(status_.overloaded) + " are overloaded";
+        if (status_.overloaded > 0) text += "; overloaded: " + std::to_string(status_.overloaded);
         return text + "; " + std::to_string(load_.cpu_millicores / 10) + " % of a core, " +
                std::to_string(load_.memory_kib / 1024) + " MiB";
     }

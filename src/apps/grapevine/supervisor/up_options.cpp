@@ -61,7 +61,7 @@ base::Status read_alerts(const cli::Parsed& parsed, UpOptions& options) {
 
 base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
     for (const std::string flag : {"--per-mesh", "--produce", "--respawn", "--closed", "--relays", "--allow-faults"})
-        if (parsed.has(flag)) return base::invalid(flag + ": cannot be together with --in-process");
+        if (parsed.has(flag)) return base::invalid(flag + ": cannot be used with --in-process");
     const auto nodes = cli::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
     if (!nodes) return tl::unexpected(nodes.error());
     if (!parsed.has("--meshes")) return InProcessPlan{*nodes};
