@@ -182,7 +182,12 @@ void HyParView::update_refill_timer(TimePoint now) {
     }
 }
 
+// What crossed a Disconnect or an answer comes late, too. If it were taken for a new request, evictions would echo.
 void HyParView::set_late(TimePoint until) {
+    for (Parted& parted : parted_)
+        parted.until = std::max(parted.until, until);
+    for (Request& request : requests_)
+        if (request.kind == RequestKind::answer) request.until = request.sent + 3 * config_.answer_hold;
     if (active().size() < config_.refill_at_once_below) return;
     request_timeout_ = config_.request_timeout_max;
     for (Request& request : requests_)

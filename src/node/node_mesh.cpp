@@ -292,7 +292,8 @@ void Node::Impl::set_seed(const wire::EndpointAddr& seed) {
 void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
     auto neighbors = mesh_neighbors();
     std::erase(neighbors, lost);
-    if (left_ || neighbors.size() >= kNeighborsWanted) return;
+    // Each Join makes several others evict somebody.
+    if (left_ || neighbors.size() >= (is_late() ? 1 : kNeighborsWanted)) return;
     const auto via = pick_member([&](const base::EndpointId& id, const wire::Digest&) { return id != lost; });
     if (via) subscribe(mesh_->topic, &*via, paths::AddressSource::directory);
 }

@@ -23,6 +23,8 @@ namespace {
 constexpr std::size_t kGatewaysOfMesh = 2;
 constexpr std::array<const char*, 3> kOtherTypes{"broker", "compute", "registry"};
 constexpr auto kBootStep = std::chrono::milliseconds(2);
+constexpr auto kBootLagMax = std::chrono::milliseconds(400);
+constexpr auto kBootPause = std::chrono::seconds(1);
 constexpr auto kCountWhileBroken = std::chrono::milliseconds(100);
 constexpr auto kCountWhileWhole = std::chrono::milliseconds(1000);
 
@@ -60,7 +62,9 @@ private:
 
     void boot() {
         std::erase_if(joining_, [&](std::size_t index) { return note_if_joined(members_[index]); });
-        while (!waiting_.empty() && joining_.size() < kJoiningMax && error_.empty()) {
+        const base::TimePoint now = loop_.runtime().now();
+        if (now - std::exchange(stepped_at_, now) > kBootLagMax) calm_at_ = now + kBootPause;
+        while (now >= calm_at_ && !waiting_.empty() && joining_.size() < kJoiningMax && error_.empty()) {
             const auto options = options_for(waiting_.front());
             if (!options) break;
             start(waiting_.front(), *options);
@@ -125,6 +129,8 @@ private:
     std::deque<Place> waiting_;
     std::vector<Member> members_;
     std::vector<std::size_t> joining_;  // Indexes of members.
+    base::TimePoint stepped_at_ = loop_.runtime().now();
+    base::TimePoint calm_at_;  // No node starts before.
     std::string error_;
     base::Rng rng_;
     std::thread thread_;  // style: allow thread, because each core has a loop.

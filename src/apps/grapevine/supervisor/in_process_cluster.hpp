@@ -8,7 +8,7 @@
 //    echo. The first gateway of the first kReachableMeshes has a data directory, so that commands reach it.
 // 2. Where there are as many meshes as loops, each mesh is on one loop, and its digests are held once.
 // 3. A node's seed is a random node of its mesh that has joined. At most twice as many nodes are joining a mesh as
-//    have joined it, and at most kJoiningMax on a loop. So no seed is crowded, and a slow machine boots more slowly.
+//    have joined it, and at most kJoiningMax on a loop. None starts while its loop lags.
 // 4. The nodes end without a goodbye.
 
 #include <cstddef>
@@ -34,7 +34,7 @@ struct InProcessStatus {
 class InProcessCluster {
 public:
     static constexpr std::size_t kReachableMeshes = 16;
-    static constexpr std::size_t kJoiningMax = 256;
+    static constexpr std::size_t kJoiningMax = 64;
 
     // Begins the boot. Data directories: <root>/<mesh>/gateway-1.
     InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops);

@@ -11,8 +11,8 @@ namespace grapevine::apps {
 
 namespace {
 
-constexpr std::uint64_t kBytesOfNode = 700 * 1024;
-constexpr std::uint64_t kBytesOfEntry = 2000;      // With the gossip that brought it.
+constexpr std::uint64_t kBytesOfNode = 1100 * 1024;
+constexpr std::uint64_t kBytesOfEntry = 3500;      // With the gossip that brought it.
 constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
 
 // The number after the first `key` in the file, or at its start if `key` is empty.
