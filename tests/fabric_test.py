@@ -149,8 +149,9 @@ def one_trace_there_and_back(meshes, receiver):
 
     def complete(r):
         trace = [s for s in r.spans if s.name == "mesh.deliver" and s.node == source["id"]]
-        return trace and {s.name for s in r.spans if s.trace == trace[0].trace} >= {
-            "mesh.resolve", "mesh.resolve.answer", "mesh.deliver.handle"}
+        names = [s.name for s in r.spans if trace and s.trace == trace[0].trace]
+        # Each of the two gateways exports its answer by itself.
+        return {"mesh.resolve", "mesh.deliver.handle"} <= set(names) and names.count("mesh.resolve.answer") >= 2
 
     assert receiver.wait_for(complete, 30)
     spans = list(receiver.spans)

@@ -190,10 +190,11 @@ def digest_of(node):
 
 
 def assert_keep_relay(*nodes):
-    before = {node: digest_of(node)["sequence"] for node in nodes}
+    """A node judges every 2 s whether it needs a relay, and says nothing if the answer stays the same."""
+    before = {node: node.answer("status")["uptime_ms"] for node in nodes}
     for node in nodes:
-        cli.wait_until(lambda node=node: digest_of(node)["sequence"] >= before[node] + 2, 2 * SECONDS,
-                       f"{node.name} has judged it anew")
+        cli.wait_until(lambda node=node: node.answer("status")["uptime_ms"] >= before[node] + 15000, 2 * SECONDS,
+                       f"{node.name} has judged it anew", look_ms=500)
         assert any(addr.startswith("http://") for addr in digest_of(node)["addrs"]), digest_of(node)
 
 
