@@ -10,7 +10,7 @@ namespace grapevine::directory {
 
 namespace {
 
-// A survey takes about 0.2 µs for each member. These pauses keep surveys under a thousandth of a core.
+// A survey takes time by the number of members, so the pause grows with it. The values are our own choice.
 constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
 constexpr base::Duration kSurveyPausePerMember = std::chrono::milliseconds(1);
 constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(2);
