@@ -33,6 +33,15 @@ TEST(LargeMesh, AnIdleMeshSaysNothingAndANodeCostsWhatOneAmongTenDoes) {
     EXPECT_EQ(many.false_removals(), 0U);
 }
 
+TEST(LargeMesh, AMassJoinCostsFewHandshakesAndDigestsAndLeavesFullViews) {
+    constexpr std::size_t kNodes = 80;
+    SettledMesh mesh(kNodes);
+    EXPECT_LT(mesh.total("quic.handshakes_completed") / 2, 7 * kNodes);
+    EXPECT_LT(mesh.total("directory.accepted"), 5 * kNodes * kNodes / 2);
+    EXPECT_LT(mesh.total("gossip.evictions"), kNodes / 4);
+    EXPECT_GE(mesh.total("gossip.active_view"), node::kNeighborsWanted * kNodes);
+}
+
 TEST(LargeMesh, ThoseWhoDieTogetherWithTheirNeighboursAreFound) {
     SettledMesh half;
     EXPECT_TRUE(half.kill(kLargeMeshNodes / 2, 10s));

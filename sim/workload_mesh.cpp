@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/units.hpp"
 #include "sim/workload_operations_impl.hpp"
 
 namespace grapevine::sim::operation {
@@ -104,6 +105,12 @@ std::string set_load(Workload& w, std::size_t node, base::Rng& rng) {
                           rng.chance(0.5) ? 1000U : 0U, 0};
     w.stack(node).set_load(load, w.now());
     return std::to_string(load.cpu_millicores) + " millicores";
+}
+
+std::string timer_lag(Workload& w, std::size_t node, base::Rng& rng) {
+    const base::Duration lag = rng.between({}, std::chrono::milliseconds(150));
+    w.stack(node).on_timer_lag(lag, w.now());
+    return std::to_string(base::in_ms(lag)) + " ms";
 }
 
 std::string renew_ticket(Workload& w, std::size_t node, base::Rng&) {

@@ -191,7 +191,7 @@ def keys_do_what_they_say(home):
         top.shows(lambda t: all("member" in row_of(t, n["name"]) for n in nodes), 10, "six members")
         top.press("/type:gateway")
         top.shows(lambda t: "/type:gateway_" in t and not any(
-            row_of(t, n["name"]) for n in nodes if n["type"] == "broker"), 5, "gateways only")
+            row_of(t.partition("newest first")[0], n["name"]) for n in nodes if n["type"] == "broker"), 5, "gateways only")
         top.press("\r")
         top.shows(lambda t: "2 of 6 nodes" in t and "filter type:gateway" in t, 5, "the filter stays, and says so")
         top.press("\x1b")

@@ -72,6 +72,10 @@ struct NodeOptions {
     /// For tests: programs of the same user may inject faults into this node through its control socket, such as lost
     /// packets, a wrong clock or a full disk (docs/control-socket.md).
     bool allow_faults = false;
+    /// How often a quiet neighbour is probed: 1 to 10 s, and at most a third of `staleness`. An idle node's cost falls
+    /// in proportion. A silent death is noticed about one and a half intervals later, plus a second. Topics look for
+    /// spare peers every 60 intervals.
+    std::chrono::milliseconds probe_interval{1000};
 };
 
 /// One row of the directory: a node as this node knows it.

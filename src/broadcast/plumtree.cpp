@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kGossipFixedBytes = 2 + base::kIdBytes + 1;
 constexpr std::size_t kAnnouncementBytesMax = base::kIdBytes + 3;
 constexpr std::size_t kIHaveFixedBytes = base::kIdBytes + 1 + 3;  // iroh also sets aside room for a topic id.
+constexpr Duration kCatchUpWithin = 1s;  // The announcements are sent together with the answer to the Join.
 constexpr double kHopWeight = 1.0 / 16.0;
 
 std::size_t varint_bytes(std::size_t value) {
@@ -46,7 +47,8 @@ Plumtree::Plumtree(const EndpointId& self, const Config& config, telemetry::Ledg
     : self_(self),
       config_(config),
       store_(config.id_retention, config.message_retention, config.store, ledger),
-      missing_(config.missing) {
+      missing_(config.missing),
+      pull_(config.pull) {
     GRAPEVINE_ASSERT(config.message_bytes_max >= wire::kGossipMessageMin, "the limit has a minimum (iroh-gossip)");
     GRAPEVINE_ASSERT(config.graft_timeout_2 > Duration::zero(), "asking again at once would spin");
 }
@@ -111,9 +113,30 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now,
 // Answered even when the link is lazy already: then the sender does not know yet.
 void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
     ++quality_.duplicates;
-    set_link(from, LinkState::lazy, out);
+    if (!pulls()) set_link(from, LinkState::lazy, out);
+    prune(from, out);
+}
+
+// A node that ends to pull goes back into the tree by the way that the last message has come.
+void Plumtree::say_if_changed(Pulling before, const EndpointId& way, Effects& out) {
+    if (before == pulling()) return;
+    if (!pulls()) {
+        ++counters_.grafts_sent;
+        return send(way, wire::Graft{std::nullopt, wire::Round{0}}, out);
+    }
+    for (const Link& link : links_)
+        say_pulling(link.peer, out);
+}
+
+void Plumtree::say_pulling(const EndpointId& peer, Effects& out) {
+    ++counters_.grafts_sent;
+    send(peer, wire::Graft{std::nullopt, wire::Round{0}}, out);
+    prune(peer, out);
+}
+
+void Plumtree::prune(const EndpointId& peer, Effects& out) {
     ++counters_.prunes_sent;
-    send(from, wire::Prune{}, out);
+    send(peer, wire::Prune{}, out);
 }
 
 void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out) {
@@ -122,9 +145,13 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     const MissingMessages::Taken taken = missing_.take(message.id);
     std::vector<EndpointId> holders = {from};
     for (const Announcer& announcer : taken.announcers)
-        if (announcer.round <= received.round) holders.push_back(announcer.peer);
+        if (announcer.round <= received.round || pulls()) holders.push_back(announcer.peer);
     push(message, holders, now, out);
-    if (quiet_before(now)) optimize(from, message.scope.round, taken, out);
+    if (pulls() && taken.asked == 0 && !pull_.floods(received.round)) prune(from, out);
+    if (!pulls() && quiet_before(now)) optimize(from, message.scope.round, taken, out);
+    const Pulling before = pulling();
+    pull_.on_first_copy(from, received.round);
+    say_if_changed(before, from, out);
     accepted_at_ = now;
     const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
     busy_until_ = std::min(std::max(busy_until_, now) + share, now + 4 * config_.dispatch_timeout_busy);
@@ -138,7 +165,7 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
 }
 
 bool Plumtree::quiet_before(TimePoint now) const {
-    return !accepted_at_ || now - *accepted_at_ >= config_.optimization_quiet;
+    return !accepted_at_ || now - *accepted_at_ >= config_.optimization_quiet + slowness_;
 }
 
 // Section 3.8: the best announcer is worth a place in the tree if it is nearer to the author by the threshold.
@@ -158,11 +185,15 @@ void Plumtree::optimize(const EndpointId& sender, wire::Round round, const Missi
         send(best->peer, wire::Graft{std::nullopt, best->round}, out);
     }
     set_link(sender, LinkState::lazy, out);
-    ++counters_.prunes_sent;
-    send(sender, wire::Prune{}, out);
+    prune(sender, out);
 }
 
-void Plumtree::on(const EndpointId& from, wire::Prune&&, TimePoint, Effects& out) {
+void Plumtree::on(const EndpointId& from, wire::Prune&&, TimePoint now, Effects& out) {
+    if (Link* link = find(from); link != nullptr && link->grafted_at == now) {
+        const Pulling before = pulling();
+        pull_.on_neighbor_began();
+        say_if_changed(before, from, out);
+    }
     ++counters_.prunes_received;
     set_link(from, LinkState::lazy, out);
 }
@@ -170,6 +201,7 @@ void Plumtree::on(const EndpointId& from, wire::Prune&&, TimePoint, Effects& out
 void Plumtree::on(const EndpointId& from, wire::Graft&& message, TimePoint now, Effects& out) {
     ++counters_.grafts_received;
     set_link(from, LinkState::eager, out);
+    if (Link* link = find(from); link != nullptr && !message.id) link->grafted_at = now;
     if (!message.id) return;
     const wire::Gossip* cached = store_.find(*message.id, now);
     if (cached == nullptr || body_bytes(*cached) >= config_.message_bytes_max) {
@@ -180,16 +212,21 @@ void Plumtree::on(const EndpointId& from, wire::Graft&& message, TimePoint now, 
     send(from, *cached, out);
 }
 
-void Plumtree::on(const EndpointId& from, wire::IHave&& message, TimePoint now, Effects&) {
+void Plumtree::on(const EndpointId& from, wire::IHave&& message, TimePoint now, Effects& out) {
     counters_.announcements_received += message.messages.size();
     if (!is_neighbor(from)) return;
+    if (now < newcomer_until_ && link(from) == LinkState::eager && links_.size() == 1) {
+        newcomer_until_ = now;
+        if (message.messages.size() > config_.newcomer_fetches_max) return;
+    }
     for (const wire::Announcement& announcement : message.messages) {
         if (store_.seen(announcement.id, now)) continue;
         const Announcer announcer{from, announcement.round};
-        if (missing_.note(announcement.id, announcer, graft_at(config_.graft_timeout_1, now)) ==
-            MissingMessages::Noted::refused)
+        const TimePoint due = pulls() ? now + pull_.wait_for_nearer(announcement.round) : now + config_.graft_timeout_1;
+        if (missing_.note(announcement.id, announcer, due) == MissingMessages::Noted::refused)
             ++counters_.announcements_refused;
     }
+    if (pulls()) graft_due(now, out);
 }
 
 // Whole to eager links, announced to lazy ones; not to peers that have it.
@@ -198,10 +235,11 @@ void Plumtree::push(const wire::Gossip& message, const std::vector<EndpointId>& 
         ++counters_.oversize_forwards;
         return;
     }
+    const bool floods = message.scope.kind == wire::ScopeKind::swarm ? pull_.floods(message.scope.round) : pulls();
     std::vector<EndpointId> eager;
     for (Link& link : links_) {
         if (std::find(holders.begin(), holders.end(), link.peer) != holders.end()) continue;
-        if (link.state == LinkState::eager)
+        if (link.state == LinkState::eager || floods)
             eager.push_back(link.peer);
         else if (message.scope.kind == wire::ScopeKind::swarm)
             announce(link, {message.id, message.scope.round}, now);
@@ -257,7 +295,9 @@ void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoi
     if (peer == self_ || is_neighbor(peer)) return;
     const LinkState state = role == NeighborRole::spare && has_enough_eager() ? LinkState::lazy : LinkState::eager;
     links_.push_back({peer, state, {}});
+    if (!newcomer_until_) newcomer_until_ = now + kCatchUpWithin;
     out.emplace_back(LinkStateChanged{peer, state});
+    if (pulls()) say_pulling(peer, out);
     for (const wire::Announcement& recent : store_.recent(config_.catch_up_age, kCatchUpMax, now))
         announce(links_.back(), recent, now);
 }
@@ -270,27 +310,26 @@ void Plumtree::on_neighbor_down(const EndpointId& peer) {
     if (std::none_of(links_.begin(), links_.end(), waits)) dispatch_at_.reset();
 }
 
-void Plumtree::set_late(TimePoint until, Duration lag) {
-    late_until_ = until;
-    late_wait_ = std::min(kGraftLags * lag, config_.graft_timeout_late_max);
-}
-
-TimePoint Plumtree::graft_at(Duration timeout, TimePoint now) const {
-    return now + (now < late_until_ ? std::max(timeout, late_wait_) : timeout);
-}
-
 void Plumtree::on_deadline(TimePoint now, Effects& out) {
     store_.expire(now);
     if (dispatch_at_ && *dispatch_at_ <= now) dispatch(out);
-    while (const auto due = missing_.pop_due(now, graft_at(config_.graft_timeout_2, now))) {
-        set_link(due->announcer.peer, LinkState::eager, out);
+    graft_due(now, out);
+}
+
+void Plumtree::graft_due(TimePoint now, Effects& out) {
+    while (const auto due =
+               missing_.pop_due(now - graft_delay(), now + config_.graft_timeout_2 + slowness_ - graft_delay())) {
+        if (!pulls()) set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);
+        if (pulls()) prune(due->announcer.peer, out);
     }
 }
 
 std::optional<TimePoint> Plumtree::next_deadline() const {
-    return base::earliest(base::earliest(dispatch_at_, missing_.next_deadline()), store_.next_deadline());
+    auto graft_at = missing_.next_deadline();
+    if (graft_at) *graft_at += graft_delay();
+    return base::earliest(base::earliest(dispatch_at_, graft_at), store_.next_deadline());
 }
 
 void Plumtree::set_link(const EndpointId& peer, LinkState state, Effects& out) {

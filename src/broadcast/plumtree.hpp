@@ -28,6 +28,11 @@
 //   link.
 // - A new neighbour is told of the messages of the last catch_up_age, as a lazy peer is. So a node that was cut off for
 //   a moment gets what it lacks, whoever takes it in, and a newcomer the latest few; who has them asks for nothing.
+//   If a newcomer's first neighbour tells it of more than newcomer_fetches_max, it asks for none.
+// - In a large swarm with many senders, a node pulls (pull_policy.hpp). It answers each whole message by Prune, asks
+//   for an announced one at once, and sends a Prune behind the Graft. Its own links then only say who wants its
+//   messages.
+// - Grafts wait longer while the mesh is slow (base/slowness.hpp): a missing message is probably on its way.
 // - An id that does not match its content is dropped and counted, its sender's link unchanged.
 // - Hop counts saturate. What would not fit a frame after the count grew is not forwarded, and counted.
 // - All tables are bounded; see the limits here, in message_store.hpp and in missing_messages.hpp.
@@ -43,6 +48,7 @@
 #include "base/time.hpp"
 #include "broadcast/message_store.hpp"
 #include "broadcast/missing_messages.hpp"
+#include "broadcast/pull_policy.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/gossip.hpp"
 
@@ -56,15 +62,12 @@ inline constexpr std::size_t kLazyQueueMax = 1024;
 // Messages that a new neighbour is told of, the latest ones; as many as fill one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
 
-inline constexpr int kGraftLags = 4;
-
 struct Config {
     // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
     // measured over its own scenarios, these halve the redundancy from changing senders at the same delivery hops.
     Duration graft_timeout_1 = 120ms;
-    Duration graft_timeout_2 = 110ms;      // Paper: smaller than the first, about a round trip.
-    Duration graft_timeout_late_max = 3s;  // Ours.
-    Duration dispatch_timeout = 5ms;       // iroh: announcements are batched for this long.
+    Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
+    Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
     // Ours: the same while more than `busy_messages` come within this time. Each batch costs a packet on every lazy
     // link, and announcements do not optimise the tree then.
     Duration dispatch_timeout_busy = 50ms;
@@ -75,10 +78,12 @@ struct Config {
     Duration optimization_quiet = 100ms;  // Ours: about a round trip, in which a change of the tree takes effect.
     std::size_t eager_enough = 4;         // Ours: of at most 6 links; fewer saves duplicates but costs hops.
     Duration catch_up_age = 5s;           // Ours: a new neighbour is told of messages up to this old.
-    Duration message_retention = 30s;     // iroh.
-    Duration id_retention = 90s;          // iroh.
+    std::size_t newcomer_fetches_max = kCatchUpMax;
+    Duration message_retention = 30s;                         // iroh.
+    Duration id_retention = 90s;                              // iroh.
     std::size_t message_bytes_max = wire::kGossipMessageMax;  // A body sent is smaller than this (iroh's rule).
     std::size_t lazy_queue_max = kLazyQueueMax;
+    PullConfig pull;
     StoreLimits store;
     MissingLimits missing;
 };
@@ -169,9 +174,8 @@ public:
     void on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoint now, Effects& out);
     void on_neighbor_down(const EndpointId& peer);
 
-    // This node runs `lag` late until then, and so may others: a message that is missing is probably on its way. It is
-    // asked for after kGraftLags of them, at most after graft_timeout_late_max.
-    void set_late(TimePoint until, Duration lag);
+    // Added to the timeouts of grafts, also to those that run.
+    void set_slowness(Duration slowness) { slowness_ = slowness; }
     void on_deadline(TimePoint now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
@@ -181,6 +185,7 @@ public:
     // Absent for a peer that is no neighbour.
     [[nodiscard]] std::optional<LinkState> link(const EndpointId& peer) const;
     [[nodiscard]] std::vector<EndpointId> peers(LinkState state) const;
+    [[nodiscard]] bool pulls() const { return pull_.pulls(); }
     [[nodiscard]] const Quality& quality() const { return quality_; }
     void reset_quality() { quality_ = {}; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -188,10 +193,14 @@ public:
     [[nodiscard]] const MissingMessages& missing() const { return missing_; }
 
 private:
+    enum class Pulling : std::uint8_t { no, yes };
+    [[nodiscard]] Pulling pulling() const { return pulls() ? Pulling::yes : Pulling::no; }
+
     struct Link {
         EndpointId peer;
         LinkState state = LinkState::eager;
-        std::vector<wire::Announcement> queue;  // Waits for dispatch_at_.
+        std::vector<wire::Announcement> queue;    // Waits for dispatch_at_.
+        TimePoint grafted_at = TimePoint::min();  // By the peer, without an id.
     };
 
     void on(const EndpointId& from, wire::Gossip&& message, TimePoint now, Effects& out);
@@ -201,12 +210,16 @@ private:
 
     void on_duplicate(const EndpointId& from, Effects& out);
     void accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out);
-    [[nodiscard]] TimePoint graft_at(Duration timeout, TimePoint now) const;
+    [[nodiscard]] Duration graft_delay() const { return pulls() ? Duration{} : slowness_; }
     [[nodiscard]] bool quiet_before(TimePoint now) const;
     [[nodiscard]] bool has_enough_eager() const;
     void optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken, Effects& out);
     void push(const wire::Gossip& message, const std::vector<EndpointId>& holders, TimePoint now, Effects& out);
     void announce(Link& link, const wire::Announcement& announcement, TimePoint now);
+    void graft_due(TimePoint now, Effects& out);
+    void say_pulling(const EndpointId& peer, Effects& out);
+    void say_if_changed(Pulling before, const EndpointId& way, Effects& out);
+    void prune(const EndpointId& peer, Effects& out);
     void dispatch(Effects& out);
     void deliver(const EndpointId& from, const wire::Gossip& message, wire::Scope scope, Effects& out);
     void send(const EndpointId& to, wire::BroadcastMessage message, Effects& out);
@@ -219,11 +232,12 @@ private:
     std::vector<Link> links_;  // In order of arrival; as many as the active view holds.
     MessageStore store_;
     MissingMessages missing_;
+    PullPolicy pull_;
+    std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
     std::optional<TimePoint> dispatch_at_;
     TimePoint busy_until_ = TimePoint::min();  // A leaky bucket of messages.
     std::optional<TimePoint> accepted_at_;     // The latest first copy of a swarm message.
-    TimePoint late_until_ = TimePoint::min();
-    Duration late_wait_{};
+    Duration slowness_{};
     Quality quality_;
     Counters counters_;
 };

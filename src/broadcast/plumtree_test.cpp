@@ -1,82 +1,14 @@
 #include "broadcast/plumtree.hpp"
 
-#include <memory>
-#include <string>
-
 #include <algorithm>
+#include <string>
 
 #include <gtest/gtest.h>
 
-#include "base/blake3.hpp"
+#include "broadcast/plumtree_testing.hpp"
 
 namespace grapevine::broadcast {
 namespace {
-
-using wire::Announcement;
-using wire::Round;
-using wire::Scope;
-using wire::ScopeKind;
-
-EndpointId peer(std::uint8_t n) {
-    EndpointId id;
-    id.bytes.fill(n);
-    return id;
-}
-
-TimePoint at(Duration since_start) {
-    return TimePoint(since_start);
-}
-
-base::Bytes bytes(std::string_view text) {
-    return {text.begin(), text.end()};
-}
-
-MessageId id_of(std::string_view text) {
-    return MessageId{base::blake3(base::as_bytes(text))};
-}
-
-wire::Gossip gossip(std::string_view text, std::uint16_t round) {
-    return {id_of(text), bytes(text), Scope{ScopeKind::swarm, Round{round}}};
-}
-
-class PlumtreeTest : public ::testing::Test {
-protected:
-    void make(const Config& config = {}) { tree_ = std::make_unique<Plumtree>(peer(0), config, ledger_); }
-
-    void up(std::initializer_list<std::uint8_t> peers) {
-        Effects out;
-        for (const std::uint8_t n : peers)
-            tree_->on_neighbor_up(peer(n), NeighborRole::essential, at(0s), out);
-    }
-    Effects receive(std::uint8_t from, wire::BroadcastMessage message, Duration when = 0s) {
-        Effects out;
-        tree_->on_message(peer(from), std::move(message), at(when), out);
-        return out;
-    }
-    Effects deadline(Duration when) {
-        Effects out;
-        tree_->on_deadline(at(when), out);
-        return out;
-    }
-    Effects broadcast(std::string_view text, ScopeKind scope = ScopeKind::swarm, Duration when = 0s) {
-        Effects out;
-        EXPECT_TRUE(tree_->broadcast(bytes(text), scope, at(when), out).has_value());
-        return out;
-    }
-    static Effect send(std::uint8_t to, wire::BroadcastMessage message) { return send_all({to}, std::move(message)); }
-    static Effect send_all(std::initializer_list<std::uint8_t> to, wire::BroadcastMessage message) {
-        SendBroadcast all{{}, std::move(message)};
-        for (const std::uint8_t n : to)
-            all.to.push_back(peer(n));
-        return all;
-    }
-    static Effect deliver(std::string_view text, std::uint8_t from, Scope scope) {
-        return Deliver{bytes(text), id_of(text), peer(from), scope};
-    }
-
-    telemetry::Ledger ledger_;
-    std::unique_ptr<Plumtree> tree_;
-};
 
 TEST_F(PlumtreeTest, ANewNeighborIsEager) {
     make();
@@ -415,6 +347,27 @@ TEST_F(PlumtreeTest, TheLazyQueueDropsItsOldest) {  // Invariant 5.
     broadcast("c");
     EXPECT_EQ(deadline(5ms), (Effects{send(1, wire::IHave{{{id_of("b"), Round{0}}, {id_of("c"), Round{0}}}})}));
     EXPECT_EQ(tree_->counters().lazy_queue_dropped, 1U);
+}
+
+TEST_F(PlumtreeTest, AGraftWaitsLongerWhileTheMeshIsSlow) {
+    make();
+    up({1});
+    receive(1, wire::IHave{{{id_of("a"), Round{0}}}});
+    tree_->set_slowness(1s);
+    EXPECT_EQ(deadline(1119ms), Effects{});
+    EXPECT_EQ(tree_->next_deadline(), at(1120ms));
+    EXPECT_EQ(deadline(1120ms), Effects{send(1, wire::Graft{id_of("a"), Round{0}})});
+}
+
+TEST_F(PlumtreeTest, OnlyANewcomerPassesOverALongPast) {
+    Config config;
+    config.newcomer_fetches_max = 1;
+    make(config);
+    up({1});
+    receive(1, wire::IHave{{{id_of("a"), Round{0}}, {id_of("b"), Round{0}}}});
+    EXPECT_EQ(tree_->missing().size(), 0U);
+    receive(1, wire::IHave{{{id_of("a"), Round{0}}, {id_of("c"), Round{0}}, {id_of("d"), Round{0}}}}, 1ms);
+    EXPECT_EQ(tree_->missing().size(), 3U);
 }
 
 TEST_F(PlumtreeTest, TheMovingHopFollowsAndQualityResets) {

@@ -49,9 +49,13 @@ void Directory::set_addrs(std::vector<wire::TransportAddr> addrs, base::TimePoin
 }
 
 void Directory::set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now, Effects& out) {
-    own_digest_.set_neighbors(std::move(neighbors));
+    own_digest_.set_neighbors(std::move(neighbors), now);
     want_survey(now);
     emit_due(now, out);
+}
+
+void Directory::on_urgent_neighbor(const base::EndpointId& peer, base::TimePoint now) {
+    if (const Entry* entry = table_.find(peer); entry != nullptr && entry->was_linked) own_digest_.begin_repairs(now);
 }
 
 void Directory::set_load(const wire::Load& load, base::TimePoint now, Effects& out) {

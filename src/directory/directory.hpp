@@ -46,8 +46,8 @@
 // 19. This node does repeat its digest while a member needs that, as one of release 0.1.0 does, or while one of its
 //     neighbours has no entry, as an iroh endpoint has not: no link would lead to it through that neighbour.
 // 20. While this node is late (set_late), digests and answers may wait unread. So it passes no verdict, lets nobody go
-//     stale, probes nobody, passes nothing on by rule 11, and says nothing of its load. A verdict waits for a third of
-//     the staleness window at most, and a stale entry for one more window.
+//     stale, probes nobody, passes nothing on by rule 11, and says nothing of its load. A verdict waits for two thirds
+//     of the staleness window at most, and a stale entry for one more window.
 // 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
 //     would refresh its digest. Nobody goes stale for want of these words.
 //
@@ -93,6 +93,8 @@ public:
     // Own facts. Emission follows by itself: at once if due, else at a deadline.
     void set_addrs(std::vector<wire::TransportAddr> addrs, base::TimePoint now, Effects& out);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now, Effects& out);
+    // The peer, about to be named in set_neighbors(), may have no other link. If it had one before, that is said soon.
+    void on_urgent_neighbor(const base::EndpointId& peer, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now, Effects& out);
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // What this node shows to be admitted; the envelope, or empty.
@@ -104,6 +106,9 @@ public:
     void set_observers(Observers observers, base::TimePoint now);
     // Rule 20. An earlier time than before changes nothing.
     void set_late(base::TimePoint until);
+    // Others get so much more time to say a change or to refute, and gossip to bring what an exchange has
+    // (base/slowness.hpp).
+    void set_slowness(base::Duration slowness) { slowness_ = slowness; }
 
     // Rule 15. The entry was heard of earlier than when its statement came here.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
@@ -213,8 +218,10 @@ private:
     void remove(const base::EndpointId& id, RemovalCause cause, std::vector<Accuser> accusers, base::TimePoint now,
                 Effects& out);
 
-    [[nodiscard]] base::Duration patience() const;
-    void want_survey(base::TimePoint now);
+    [[nodiscard]] base::Duration patience() const;            // For a member to say that its neighbours have changed,
+    [[nodiscard]] base::Duration patience_for_gains() const;  // or only that it has more.
+    enum class Haste : std::uint8_t { none, some };           // None: nobody can have been cut off.
+    void want_survey(base::TimePoint now, Haste haste = Haste::some);
     [[nodiscard]] std::optional<base::TimePoint> survey_due() const;
     [[nodiscard]] std::optional<base::TimePoint> stale_due() const;
     [[nodiscard]] std::optional<base::EndpointId> next_stale(base::TimePoint now) const;
@@ -242,6 +249,7 @@ private:
     std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;
     base::TimePoint late_until_ = base::TimePoint::min();
+    base::Duration slowness_{};
     TwinWatch twins_;
     Orphans orphans_;
     base::BoundedQueue<Forward> forwards_;

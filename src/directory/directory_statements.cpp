@@ -244,8 +244,9 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
         out.emplace_back(EntryUpdated{statement.signer, source, change_of(known->digest(), digest)});
     }
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
+    const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
     Entry& entry = table_.put(pooled, source, now);
-    if (!is_same_overlay) want_survey(now);
+    if (!is_same_overlay) want_survey(now, has_lost ? Haste::some : Haste::none);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
     witness(statement.signer, statement.envelope, now);

@@ -19,15 +19,21 @@ constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // For a digest
 }  // namespace
 
 base::Duration Directory::patience() const {
-    return own_digest_.change_interval() + kGossipTime;
+    return own_digest_.change_interval() + kGossipTime + slowness_;
+}
+
+base::Duration Directory::patience_for_gains() const {
+    return std::max(patience(), own_digest_.gain_wait() + kGossipTime + slowness_);
 }
 
 // Not at once: changes come in bursts.
-void Directory::want_survey(base::TimePoint now) {
+void Directory::want_survey(base::TimePoint now, Haste haste) {
     own_digest_.set_members(size());
     if (!own_digest_.speaks() || config_.upkeep != wire::Upkeep::by_links) return;
     const base::Duration pause =
-        std::clamp(kSurveyPausePerMember * static_cast<std::int64_t>(size()), kSurveyPauseMin, kSurveyPauseMax);
+        haste == Haste::none && size() > kSmallMeshMax
+            ? kSurveyPauseMax
+            : std::clamp(kSurveyPausePerMember * static_cast<std::int64_t>(size()), kSurveyPauseMin, kSurveyPauseMax);
     survey_at_ = base::earliest(survey_at_, now + pause);
 }
 
@@ -48,7 +54,7 @@ std::optional<base::EndpointId> Directory::next_stale(base::TimePoint now) const
 
 void Directory::survey(base::TimePoint now, Effects& out) {
     ++counters_.surveys;
-    const Survey found = survey_overlay(table_, suspicions_, self_, own_digest_.neighbors(), patience(), now);
+    const Survey found = survey_overlay(table_, suspicions_, self_, own_digest_.neighbors(), patience_for_gains(), now);
     bool is_refresh_needed = false;
     for (const auto& [id, entry, is_linked, vouched_at] : found.members) {
         table_.set_linked(id, *entry, is_linked ? Linked::yes : Linked::no, vouched_at, now);
@@ -72,7 +78,9 @@ void Directory::survey(base::TimePoint now, Effects& out) {
     cut_off_ = found.members.size() - found.linked;
     survey_at_.reset();
     const bool goes_on = cut_off_ > 0 || now < late_until_ || unlisted_counts_at_ > now;
-    if (goes_on || found.again_at) want_survey(now);
+    const auto is_lost = [](const Survey::Member& member) { return !member.is_linked && member.entry->was_linked; };
+    if (goes_on || found.again_at)
+        want_survey(now, std::ranges::any_of(found.members, is_lost) ? Haste::some : Haste::none);
     if (!goes_on && found.again_at) survey_at_ = std::max(*survey_at_, *found.again_at);
 }
 
@@ -116,7 +124,7 @@ bool Directory::on_member_answered(const base::EndpointId& id) {
 }
 
 bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
-    return !entry.cut_off_at || now < entry.heard_at + patience();
+    return !entry.cut_off_at || now < entry.heard_at + (entry.was_linked ? patience() : patience_for_gains());
 }
 
 base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) const {

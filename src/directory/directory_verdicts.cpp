@@ -43,8 +43,10 @@ void Directory::accuse(const HeldAccusation& held, Weight weight, base::TimePoin
 
 void Directory::pass_verdicts(base::TimePoint now, Effects& out) {
     for (const base::EndpointId& id : suspicions_.due(now)) {
-        const bool is_late = now < late_until_ && now < suspicions_.find(id)->since + config_.staleness / 3;
-        if (health_.in_doubt() || is_late) {
+        const base::TimePoint since = suspicions_.find(id)->since;
+        const bool is_late = now < late_until_ && now < since + config_.staleness * 2 / 3;
+        const bool is_slow = slowness_ > config_.suspicion_unanimous && now < since + config_.suspicion_min + slowness_;
+        if (health_.in_doubt() || is_late || is_slow) {
             ++counters_.verdicts_postponed;
             suspicions_.postpone(id, now + config_.suspicion_min);
         } else {
@@ -104,7 +106,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
 
 void Directory::queue_forward(const wire::Statement& statement, Source source, base::TimePoint now) {
     if (source != Source::sync) return;
-    if (forwards_.empty()) forward_at_ = std::max(forward_at_, now);
+    if (forwards_.empty()) forward_at_ = std::max(forward_at_, now + slowness_);
     Forward forward{statement.signer, std::nullopt, statement.envelope};
     if (const auto* digest = std::get_if<wire::Digest>(&statement.claim)) forward.sequence = digest->sequence;
     if (forwards_.push(std::move(forward)) == base::Admitted::no) ++counters_.forwards_dropped;

@@ -16,6 +16,8 @@ constexpr double kCpuReference = 1000.0;
 constexpr std::uint32_t kMemoryReferenceKib = 16U * 1024U;
 
 constexpr std::uint32_t kCpuNoise = 10;  // Millicores.
+// Members with the usual staleness keep an entry that is not linked for 20 s.
+constexpr base::Duration kGainWaitMax = std::chrono::seconds(12);
 // With so much for each member, the digests of a mesh whose neighbours all change come at 200 a second.
 constexpr base::Duration kChangeIntervalPerMember = std::chrono::milliseconds(5);
 
@@ -54,13 +56,19 @@ void OwnDigest::set_addrs(std::vector<wire::TransportAddr> addrs) {
     changed_ = true;
 }
 
-void OwnDigest::set_neighbors(std::vector<base::EndpointId> neighbors) {
+void OwnDigest::set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now) {
     std::sort(neighbors.begin(), neighbors.end());
     if (neighbors.size() > wire::kDigestNeighborsMax) neighbors.resize(wire::kDigestNeighborsMax);
     if (neighbors == digest_.neighbors) return;
     if (digest_.neighbors.empty()) urgent_ = true;
+    if (!std::ranges::includes(neighbors, digest_.neighbors)) begin_repairs(now);
     digest_.neighbors = std::move(neighbors);
-    changed_ = true;
+    if (now < repairs_until_) {
+        changed_ = true;
+    } else if (!gained_at_) {
+        gained_at_ = now;
+        gain_share_ = 0.6 + 0.4 * rng_.unit();
+    }
 }
 
 void OwnDigest::set_load(const wire::Load& load, base::TimePoint now) {
@@ -102,8 +110,17 @@ std::optional<base::TimePoint> OwnDigest::again_at() const {
     return base::earliest(base::earliest(refresh_at_, report_at_), repeat_at_);
 }
 
-base::TimePoint OwnDigest::change_at() const {
-    return std::clamp(late_until_, change_after_, change_after_ + config_.staleness / 3);
+// The wait for a gain is that of the mesh as it is now: a newcomer may not have known its size.
+std::optional<base::TimePoint> OwnDigest::change_at() const {
+    const base::TimePoint soonest = std::clamp(late_until_, change_after_, change_after_ + config_.staleness / 3);
+    if (changed_) return soonest;
+    if (!gained_at_) return std::nullopt;
+    return std::max(soonest, *gained_at_ + std::chrono::duration_cast<base::Duration>(gain_wait() * gain_share_));
+}
+
+base::Duration OwnDigest::gain_wait() const {
+    return static_cast<std::size_t>(members_) <= kSmallMeshMax ? base::Duration{}
+                                                               : std::min(config_.staleness * 2 / 5, kGainWaitMax);
 }
 
 base::Duration OwnDigest::change_interval() const {
@@ -144,7 +161,7 @@ std::optional<Occasion> OwnDigest::due(base::TimePoint now) const {
     if (!speaks()) return std::nullopt;
     if (first_) return Occasion::first;
     if (urgent_ && urgent_after_ <= now) return Occasion::urgent;
-    if (changed_ && change_at() <= now) return Occasion::change;
+    if (const auto change = change_at(); change && *change <= now) return Occasion::change;
     if (load_at_ && *load_at_ <= now) return Occasion::change;
     if (const auto again = again_at(); again && *again <= now) return Occasion::refresh;
     return std::nullopt;
@@ -155,8 +172,7 @@ std::optional<base::TimePoint> OwnDigest::next_deadline() const {
     if (first_) return started_;
     auto next = base::earliest(again_at(), load_at_);
     if (urgent_) next = base::earliest(next, urgent_after_);
-    if (changed_) next = base::earliest(next, change_at());
-    return next;
+    return base::earliest(next, change_at());
 }
 
 wire::Statement OwnDigest::speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now) {
@@ -169,6 +185,7 @@ wire::Statement OwnDigest::speak(Occasion occasion, const base::TraceContext& co
     if (occasion == Occasion::urgent) urgent_after_ = now + config_.urgent_interval;
     first_ = false;
     changed_ = false;
+    gained_at_.reset();
     urgent_ = false;
     change_after_ = now + change_interval();
     const bool waits_to_refresh = digest_.upkeep == wire::Upkeep::by_links && refresh_at_ > now;

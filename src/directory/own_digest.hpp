@@ -4,7 +4,9 @@
 //
 //  1. A change of its neighbours is said at once if the node was quiet for change_interval(), else when that has
 //     passed, so that changes coalesce. The interval is gossip_interval; in large meshes it grows to a sixth of the
-//     staleness.
+//     staleness. In a large mesh, a node that has only gained neighbours, and lost none lately, waits for 60 % of
+//     gain_wait() to all of it: newcomers are kept for longer without a link, and a mass join would cost several for
+//     each node.
 //  2. A change of its load is said within a time that grows with the mesh, at a random moment, since the load of many
 //     nodes may change together. So a node gets at most kLoadWordsPerSecond such digests a second from its whole mesh.
 //  3. Urgent words (a refutation; new addresses; the first neighbour after none, before which nobody could hear) wait
@@ -40,8 +42,10 @@ public:
     // Own facts. Addresses and neighbours count when they differ from what is known; the load when it moved by
     // load_change of the budget since it was last said, or the CPU time has doubled or halved; counters never.
     void set_addrs(std::vector<wire::TransportAddr> addrs);
-    void set_neighbors(std::vector<base::EndpointId> neighbors);
+    void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
+    // Rule 1: for a while, gains do not wait either.
+    void begin_repairs(base::TimePoint now) { repairs_until_ = now + config_.staleness / 2; }
     // Rule 5.
     void postpone(base::TimePoint until);
     void set_observers(Observers observers);
@@ -67,12 +71,13 @@ public:
     [[nodiscard]] const std::vector<base::EndpointId>& neighbors() const { return digest_.neighbors; }
     [[nodiscard]] const wire::Digest& digest() const { return digest_; }
     [[nodiscard]] base::Duration change_interval() const;
+    [[nodiscard]] base::Duration gain_wait() const;  // Zero in a small mesh, else 40 % of the staleness, 12 s at most.
     [[nodiscard]] bool speaks() const { return phase_ == Phase::speaking; }
 
 private:
     enum class Phase : std::uint8_t { before, speaking, left };
 
-    [[nodiscard]] base::TimePoint change_at() const;
+    [[nodiscard]] std::optional<base::TimePoint> change_at() const;
     [[nodiscard]] std::optional<base::TimePoint> again_at() const;
     [[nodiscard]] bool load_moved(const wire::Load& load) const;
     [[nodiscard]] base::Duration refresh_interval();
@@ -90,6 +95,9 @@ private:
     base::TimePoint started_;
     base::TimePoint change_after_;
     base::TimePoint urgent_after_;
+    std::optional<base::TimePoint> gained_at_;  // A neighbour, which is not said yet.
+    double gain_share_ = 1.0;                   // Of gain_wait().
+    base::TimePoint repairs_until_ = base::TimePoint::min();
     std::optional<base::TimePoint> refresh_at_;
     std::optional<base::TimePoint> load_at_;
     std::optional<base::TimePoint> repeat_at_;  // The end of refreshes is said twice: who misses it drops this node.

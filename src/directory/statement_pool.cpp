@@ -20,9 +20,10 @@ base::MessageId pool_key(base::ByteView envelope) {
 
 tl::expected<StatementRef, wire::StatementError> StatementPool::open(base::ByteView envelope,
                                                                      base::VerificationMemo* memo) {
+    if (last_ && std::ranges::equal(last_->envelope, envelope)) return last_;
     if (const auto found = held_.find(pool_key(envelope)); found != held_.end())
         if (StatementRef known = found->second.lock(); known && std::ranges::equal(known->envelope, envelope))
-            return known;
+            return last_ = std::move(known);
     auto statement = wire::open_statement(envelope, memo);
     if (!statement) return tl::unexpected(std::move(statement.error()));
     return add(*std::move(statement));

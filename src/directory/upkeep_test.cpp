@@ -158,8 +158,8 @@ TEST(Upkeep, AnObservedMeshReportsItsLoadWhileItIsSmall) {
 TEST(Upkeep, ALateNodePutsOffItsVerdictsButNotForEver) {
     Chain node;
     node.hear(signed_accusation(2, id(3), 1), at(10s));
-    for (TimePoint now = at(10s); now <= at(22s); now += 1s) {
-        EXPECT_EQ(node.directory.find(id(3)) != nullptr, now <= at(21s));
+    for (TimePoint now = at(10s); now <= at(32s); now += 1s) {
+        EXPECT_EQ(node.directory.find(id(3)) != nullptr, now <= at(31s));
         node.directory.set_late(now + 2s);
         node.live_until(now);
     }

@@ -36,6 +36,13 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
         return base::invalid("staleness " + std::to_string(options.staleness.count()) +
                              " ms: must be at least three gossip intervals");
     }
+    const bool is_usual = options.probe_interval == NodeOptions{}.probe_interval;
+    if (!is_usual &&
+        (options.probe_interval < std::chrono::seconds(1) || options.probe_interval > node::kProbeIntervalMax ||
+         options.staleness < 3 * options.probe_interval)) {
+        return base::invalid("probe interval " + std::to_string(options.probe_interval.count()) +
+                             " ms: must be 1 to 10 s, and at most a third of the staleness");
+    }
     auto seeds = parse_all(options.seeds, parse_seed);
     if (!seeds) return tl::unexpected(seeds.error());
     std::vector<wire::EndpointAddr> seed_addrs;
@@ -60,6 +67,7 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
                              started_unix_ms,
                              options.cpu_budget_millicores,
                              options.memory_budget_kib};
+    config.probe_interval = options.probe_interval;
     config.release = wire::Release::parse(cli::version_number()).value_or(wire::Release{});
     return config;
 }

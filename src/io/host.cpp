@@ -215,7 +215,7 @@ std::vector<base::SocketAddr> Host::bound() const {
 }
 
 void Host::find_addrs() {
-    const auto interfaces = interface_addrs();
+    const auto interfaces = interfaces_ ? interface_addrs() : std::vector<InterfaceAddr>();
     announced_ = announced_addrs(bound(), advertise_, interfaces, announced_);
     stack_->set_local_addrs(local_addrs(bound(), interfaces), now());
 }
@@ -373,6 +373,7 @@ void Host::arm() {
     timer_when_ = *next;
     timer_ = runtime_.at(*next, std::min(distance / 8, kTimerSlack), [this] {
         timer_.reset();
+        stack_->on_timer_lag(now() - timer_when_, now());
         touch();
     });
 }

@@ -30,9 +30,9 @@ void HyParView::join(const std::vector<EndpointId>& peers, TimePoint now, Effect
     }
 }
 
-void HyParView::ask_for_room(const EndpointId& peer, TimePoint now, Effects& out) {
+void HyParView::ask_for_room(const EndpointId& peer, Asking asking, TimePoint now, Effects& out) {
     if (peer != self_ && !is_active(peer) && add_request(peer, RequestKind::ask, now))
-        send(peer, wire::ForwardJoin{{self_, own_data_}, wire::Ttl{0}}, out);
+        send(peer, wire::ForwardJoin{{self_, own_data_}, asking == Asking::polite ? wire::Ttl{1} : wire::Ttl{0}}, out);
 }
 
 void HyParView::on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now,
@@ -118,10 +118,13 @@ bool HyParView::wants(const EndpointId& peer) const {
 // void: it is answered anew.
 void HyParView::on(const EndpointId& from, const wire::Join& message, TimePoint now, Effects& out) {
     take_request(from);
+    const bool had_room = is_active(from) || active().size() < config_.active_view_max;
     add_active(from, message.data, wire::Priority::high, Reply::yes, now, out);
+    const bool is_sparing = config_.growth == Growth::by_owner;
+    if (is_sparing && had_room) return send_shuffle_reply(from, config_.shuffle_passive_view_count, out);
     const bool oversize = message.data && message.data->size() > kPeerDataBytesMax;
     const wire::PeerInfo newcomer{from, oversize ? std::nullopt : message.data};
-    for (const EndpointId& peer : active())
+    for (const EndpointId& peer : is_sparing ? views_.active().sample(rng_, kOwnerWalks) : active())
         if (peer != from) send(peer, wire::ForwardJoin{newcomer, config_.active_random_walk_length}, out);
 }
 
@@ -132,11 +135,17 @@ void HyParView::on(const EndpointId& from, const wire::ForwardJoin& message, Tim
         return;
     }
     const wire::Ttl ttl = std::min(message.ttl, config_.active_random_walk_length);
+    const bool asks_politely = newcomer == from && ttl.value > 0;
+    if (asks_politely && !wants(from) && active().size() > config_.active_view_capacity) {
+        ++counters_.refused_view_full;
+        return send_disconnect(from, Parting::alive, now, out);
+    }
     const std::optional<EndpointId> next = next_hop(from, newcomer);
-    const bool roomy = of_standing(now) && active().size() < config_.active_view_max;
+    const bool roomy = asks_politely || (of_standing(now) && active().size() < config_.active_view_max);
     if (roomy || is_active(newcomer) || ttl.value == 0 || active().size() <= 1 || !next) {
         learn(newcomer, message.peer.data, out);
-        send_neighbor(newcomer, wire::Priority::high, RequestKind::ask, now, out);
+        // Who asks politely has a neighbour already. With low priority the link starts as a lazy one.
+        send_neighbor(newcomer, asks_politely ? wire::Priority::low : wire::Priority::high, RequestKind::ask, now, out);
         return;
     }
     if (ttl == config_.passive_random_walk_length) {

@@ -37,6 +37,9 @@
 //   that names this node as newcomer or origin is refused.
 // - The neighbour that makes room is not quite random (eviction.hpp). Each host has a budget of joins and of walks that
 //   it hands on (base/strangers.hpp). A peer beyond it is told of other peers, and disconnected.
+// - With Growth::by_owner, a contact that has room, up to active_view_max, takes a newcomer, tells it of a few peers,
+//   and starts no walk. A full one starts up to kOwnerWalks. The newcomer's owner knows all members, and fills the view
+//   by ask_for_room; the refill timer only serves a node without neighbours. Hardly anybody is evicted then.
 // - All lists, tables and data of peers are bounded; see the limits below and in views.hpp.
 
 #include <array>
@@ -75,7 +78,19 @@ inline constexpr std::size_t kFormerMax = 16;
 // Requests that timed out, and whose answers may still come. Full: the oldest is forgotten.
 inline constexpr std::size_t kOverdueMax = 16;
 
+// With as many, a mass join through one contact fills the views without overfilling them.
+inline constexpr std::size_t kOwnerWalks = 3;
+
+// How a newcomer gets further neighbours.
+enum class Growth : std::uint8_t { by_walks, by_owner };
+// What a peer that is asked for room does if it has little.
+enum class Asking : std::uint8_t {
+    polite,     // It refuses if it has more neighbours than its capacity. iroh and release 0.1.0 pass the request on.
+    insisting,  // It goes up to active_view_max.
+};
+
 struct Config {
+    Growth growth = Growth::by_walks;
     std::size_t active_view_capacity = 5;        // Paper, section 5.1. Below it we look for neighbours.
     std::size_t active_view_max = 7;             // Ours: with former neighbours taken back. At least the capacity.
     std::size_t passive_view_capacity = 30;      // Paper, section 5.1.
@@ -178,9 +193,9 @@ public:
     // Our own data changed: it rides on every later message. Neighbours learn it with the next Neighbor or Shuffle.
     void set_own_data(wire::PeerData data) { own_data_ = std::move(data); }
     void join(const std::vector<EndpointId>& peers, TimePoint now, Effects& out);
-    // Asks a peer to become a neighbour even if its view is at capacity, up to active_view_max. Nobody is evicted for
-    // it. On the wire it is a ForwardJoin that names this node and ends there: the peer's Neighbor is the answer.
-    void ask_for_room(const EndpointId& peer, TimePoint now, Effects& out);
+    // Asks a peer to become a neighbour even if its view is at capacity; nobody is evicted. On the wire it is a
+    // ForwardJoin that names this node: the peer's Neighbor is the answer.
+    void ask_for_room(const EndpointId& peer, Asking asking, TimePoint now, Effects& out);
     void on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now, Effects& out);
     // The connection closed or a dial failed.
     void on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out);
@@ -192,6 +207,8 @@ public:
     // This node is short of CPU time until then. Unless it has fewer than refill_at_once_below neighbours, its requests
     // get request_timeout_max, and it asks nobody else meanwhile: each try costs a handshake.
     void set_late(TimePoint until);
+    // Added to the timeouts of requests, also to those that run (base/slowness.hpp).
+    void set_slowness(Duration slowness) { slowness_ = slowness; }
     void on_deadline(TimePoint now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
@@ -290,6 +307,7 @@ private:
     EvictionPolicy evictions_;
     base::SourceBudget joins_{base::strangers::kJoins}, walks_{base::strangers::kWalks};
     Duration refill_backoff_;
+    Duration slowness_{};
     bool connected_ = false;
     Counters counters_;
 };

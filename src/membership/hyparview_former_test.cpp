@@ -85,7 +85,7 @@ TEST_F(HyParViewTest, AskingForRoomEvictsNobodyOnEitherSide) {
     make();
     fill(5);
     Effects asked;
-    view_->ask_for_room(peer(8), at(40s), asked);
+    view_->ask_for_room(peer(8), Asking::insisting, at(40s), asked);
     ASSERT_EQ(sent<wire::ForwardJoin>(asked).size(), 1U);
     const auto confirmed = sent<wire::Neighbor>(receive(8, wire::Neighbor{Priority::high, kNoAddress}, 40s));
     ASSERT_EQ(confirmed.size(), 1U);
@@ -99,12 +99,35 @@ TEST_F(HyParViewTest, AskingForRoomEvictsNobodyOnEitherSide) {
     EXPECT_EQ(view_->counters().evictions, 0U);
 }
 
+TEST_F(HyParViewTest, APoliteRequestGetsASpareLinkOrARefusal) {
+    make();
+    fill(5);
+    const auto ask = [&](std::uint8_t n) {
+        return receive(n, wire::ForwardJoin{{peer(n), kNoAddress}, wire::Ttl{1}}, 41s);
+    };
+    const auto answers = sent<wire::Neighbor>(ask(8));
+    ASSERT_EQ(answers.size(), 1U);
+    EXPECT_EQ(answers[0].second.priority, Priority::low);
+    receive(8, answers[0].second, 41s);
+    EXPECT_TRUE(view_->is_active(peer(8)));
+    EXPECT_EQ(sent<wire::Disconnect>(ask(9)).size(), 1U);
+}
+
+TEST_F(HyParViewTest, WhereTheOwnerFillsTheViewsOnlyAFullContactStartsWalks) {
+    make({.growth = Growth::by_owner});
+    for (std::uint8_t n = 1; n <= Config{}.active_view_max; ++n)
+        EXPECT_TRUE(sent<wire::ForwardJoin>(receive(n, wire::Join{kNoAddress})).empty());
+    EXPECT_EQ(view_->counters().evictions, 0U);
+    EXPECT_GE(sent<wire::ForwardJoin>(receive(20, wire::Join{kNoAddress})).size(), kOwnerWalks - 1);
+    EXPECT_TRUE(view_->is_active(peer(20)));
+}
+
 TEST_F(HyParViewTest, TheTimeoutOfRequestsFollowsLateAnswers) {
     make();
     fill(1);
     const auto times_out = [&](Duration asked_at, Duration answer_takes) {
         Effects out;
-        view_->ask_for_room(peer(8), at(asked_at), out);
+        view_->ask_for_room(peer(8), Asking::insisting, at(asked_at), out);
         deadline(asked_at + answer_takes);
         const bool gave_up = !view_->wants(peer(8));
         receive(8, wire::Disconnect{true, false}, asked_at + answer_takes);

@@ -12,7 +12,9 @@ HyParView::Taken HyParView::add_active(const EndpointId& peer, const std::option
                                        wire::Priority priority, Reply reply, TimePoint now, Effects& out) {
     if (!is_active(peer)) {
         const bool invited = reply == Reply::no && (is_former(peer) || of_standing(now));
-        const std::size_t room = invited ? config_.active_view_max : config_.active_view_capacity;
+        const bool is_welcome =
+            config_.growth == Growth::by_owner && (reply == Reply::no || priority == wire::Priority::high);
+        const std::size_t room = invited || is_welcome ? config_.active_view_max : config_.active_view_capacity;
         if (priority == wire::Priority::low && active().size() >= room) return Taken::no;
         const base::SocketAddr network = network_of(peer);
         if (priority == wire::Priority::high && active().size() >= room) evict_for(network, now, out);
@@ -171,7 +173,8 @@ void HyParView::refill(const EndpointId* skip, TimePoint now, Effects& out) {
 }
 
 void HyParView::update_refill_timer(TimePoint now) {
-    const bool useful = active().size() < config_.active_view_capacity && !views_.passive().empty();
+    const std::size_t enough = config_.growth == Growth::by_owner ? 1 : config_.active_view_capacity;
+    const bool useful = active().size() < enough && !views_.passive().empty();
     if (!useful) {
         refill_at_.reset();
         refill_backoff_ = config_.refill_interval_min;
@@ -216,7 +219,7 @@ void HyParView::on_deadline(TimePoint now, Effects& out) {
 void HyParView::expire_requests(TimePoint now, Effects& out) {
     bool any = false;
     for (std::size_t i = 0; i < requests_.size();) {
-        if (requests_[i].until > now) {
+        if (requests_[i].until + slowness_ > now) {
             ++i;
             continue;
         }
@@ -278,7 +281,7 @@ std::optional<TimePoint> HyParView::next_deadline() const {
     for (const Former& former : former_)
         deadline = base::earliest(deadline, former.ask_at);
     for (const Request& request : requests_)
-        if (request.kind != RequestKind::answer) deadline = base::earliest(deadline, request.until);
+        if (request.kind != RequestKind::answer) deadline = base::earliest(deadline, request.until + slowness_);
     return deadline;
 }
 

@@ -41,7 +41,7 @@ void DirectoryExchanges::spread(const std::vector<base::EndpointId>& neighbors, 
 }
 
 base::TimePoint DirectoryExchanges::due_of(const Planned& planned) const {
-    return std::clamp(late_until_, planned.due, planned.due + kPutOffMax);
+    return std::clamp(late_until_, planned.due + slowness_, planned.due + kPutOffMax);
 }
 
 bool DirectoryExchanges::seems_to_know_more(const base::EndpointId& peer) const {
@@ -74,8 +74,15 @@ void DirectoryExchanges::on_sends_elsewhere(const base::EndpointId& neighbor, ba
     if (is_neighbor_(neighbor)) elsewhere_[neighbor] = {now + kAskedElsewhere, {}};
 }
 
+// The other node learns of this one only by its answers.
+void DirectoryExchanges::on_sends_here(const base::EndpointId& neighbor, base::TimePoint now) {
+    const auto& twin = directory_.twin();
+    if (!twin || now - twin->heard_at > 3 * kAskedElsewhereLater) elsewhere_.erase(neighbor);
+}
+
 void DirectoryExchanges::on_deadline(base::TimePoint now, Work& work) {
     begin_planned(now, work);
+    answer_held(now, work);
     std::vector<base::EndpointId> due;
     for (const auto& [peer, elsewhere] : elsewhere_)
         if (elsewhere.due <= now) due.push_back(peer);
@@ -96,6 +103,8 @@ std::optional<base::TimePoint> DirectoryExchanges::next_deadline() const {
     std::optional<base::TimePoint> next;
     for (const auto& [peer, planned] : planned_)
         next = base::earliest(next, due_of(planned));
+    for (const auto& [id, open] : open_)
+        if (open.held) next = base::earliest(next, answer_at(open));
     for (const auto& [peer, elsewhere] : elsewhere_)
         next = base::earliest(next, elsewhere.due);
     return next;
@@ -121,15 +130,42 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
         planned_.erase(from.id);
         tracer_.sync_served(exchange, from.id, turn, now);
         it = open_.try_emplace(exchange, Exchange{from.id, 0, {directory_, from.id, ledger_}}).first;
+        if (must_hold(from.id)) {
+            it->second.held = turn;
+            it->second.held_at = now;
+        }
     }
-    on_turn(it, turn, now, work);
+    if (!it->second.held) on_turn(it, turn, now, work);
+}
+
+bool DirectoryExchanges::must_hold(const base::EndpointId& peer) const {
+    const auto fetches = [](const auto& item) {
+        return item.second.attempt > 0 && item.second.session.source() == directory::Source::bootstrap;
+    };
+    const auto fetching = std::ranges::find_if(open_, fetches);
+    return fetching != open_.end() && (fetching->second.peer != peer || peer < directory_.self());
+}
+
+base::TimePoint DirectoryExchanges::answer_at(const Exchange& held) const {
+    return must_hold(held.peer) ? held.held_at + kHoldMax + slowness_ : held.held_at;
+}
+
+void DirectoryExchanges::answer_held(base::TimePoint now, Work& work) {
+    for (auto next = open_.begin(); next != open_.end();) {
+        const auto it = next++;
+        if (it->second.held && answer_at(it->second) <= now)
+            on_turn(it, *std::exchange(it->second.held, std::nullopt), now, work);
+    }
 }
 
 void DirectoryExchanges::on_turn(Open::iterator it, const wire::SyncTurn& turn, base::TimePoint now, Work& work) {
     const ExchangeId exchange = it->first;
     Exchange& open = it->second;
     const auto within = tracer_.sync_turn(exchange);
+    const std::uint64_t contests = directory_.contests();
     auto step = open.session.on_turn(turn, now, work.directory);
+    if (const auto asked = elsewhere_.find(open.peer); asked != elsewhere_.end() && directory_.contests() != contests)
+        asked->second.due = std::min(asked->second.due, now + 2 * kAskedElsewhere);
     work.told_by = open.peer;
     work.post(tracer_.cause());
     if (step && !step->done) return work.tell(SendFrame{exchange, std::move(*step->reply), Last::no});

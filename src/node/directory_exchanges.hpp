@@ -9,14 +9,18 @@
 //     all: after a restart of the peer, the first attempt may have gone to the connection of its former life.
 //  3. A neighbour that keeps its link with this node and sends elsewhere may talk to another node with our key: it is
 //     asked what it has heard from us, after kAskedElsewhere; again soon while its answers hold what we did not say,
-//     and else at leisure, until it sends here again.
+//     and else at leisure, until it sends here again, and the other node has been silent for a while.
 //  4. One that is begun as a probe, or to mend a flaw, is not tried again: the directory has its own pace for that.
 //  5. spread() begins one with each neighbour, after a pause in which more news may come.
 //  6. With a new neighbour one is begun at once: by a node that knows nobody or had no neighbour, and in a small mesh
 //     by the side with the smaller id. In a large mesh each join changes a dozen links, and each exchange would cost a
 //     handshake. So there it is begun after a pause, and only if the neighbour seems to know what this node does not,
 //     or if this node may be behind a NAT: neighbours say on such a session at which address they see it.
-//  7. While this node is late, those of rules 5 and 6 that have a pause wait, for kPutOffMax at most.
+//  7. While this node is late, those of rules 5 and 6 that have a pause wait, for kPutOffMax at most. While the mesh is
+//     slow, the pause is longer.
+//  8. While this node is fetching its first directory, it answers only afterwards, or after kHoldMax. Other newcomers
+//     would get a part, and the rest is not passed on; and what the first neighbour tells would seem to be news. Of two
+//     that fetch from each other, the one with the smaller id answers at once.
 
 #include <cstddef>
 #include <cstdint>
@@ -38,6 +42,7 @@ namespace grapevine::node {
 inline constexpr std::size_t kSyncsMax = 64;
 inline constexpr std::uint32_t kSyncAttemptsMax = 3;
 inline constexpr base::Duration kExchangePause = std::chrono::milliseconds(200);
+inline constexpr base::Duration kHoldMax = std::chrono::seconds(2);
 inline constexpr base::Duration kPutOffMax = std::chrono::seconds(10);
 inline constexpr base::Duration kAskedElsewhere = std::chrono::seconds(2);
 inline constexpr base::Duration kAskedElsewhereLater = std::chrono::seconds(20);
@@ -60,11 +65,12 @@ public:
     enum class Reach : std::uint8_t { is_public, unknown_or_nat };
     void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::TimePoint now, Work& work);
     void set_late(base::TimePoint until) { late_until_ = until; }
+    void set_slowness(base::Duration slowness) { slowness_ = slowness; }
     void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
     void spread(const std::vector<base::EndpointId>& neighbors, base::TimePoint now);
     // Rule 3.
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
-    void on_sends_here(const base::EndpointId& neighbor) { elsewhere_.erase(neighbor); }
+    void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
     void on_deadline(base::TimePoint now, Work& work);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // From now on others are refused.
@@ -85,6 +91,8 @@ private:
         base::EndpointId peer;
         std::uint32_t attempt = 0;  // 0: the peer began it.
         directory::SyncSession session;
+        std::optional<wire::SyncTurn> held{};  // Rule 8: the peer's first turn,
+        base::TimePoint held_at{};             // and when it came.
     };
     using Open = std::map<ExchangeId, Exchange>;
     struct Planned {
@@ -100,6 +108,9 @@ private:
     [[nodiscard]] base::TimePoint due_of(const Planned& planned) const;
     [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
     void begin_planned(base::TimePoint now, Work& work);
+    [[nodiscard]] bool must_hold(const base::EndpointId& peer) const;
+    [[nodiscard]] base::TimePoint answer_at(const Exchange& held) const;
+    void answer_held(base::TimePoint now, Work& work);
     void on_turn(Open::iterator it, const wire::SyncTurn& turn, base::TimePoint now, Work& work);
 
     directory::Directory& directory_;
@@ -110,6 +121,7 @@ private:
     std::map<base::EndpointId, Elsewhere> elsewhere_;  // Neighbours that send there.
     std::map<base::EndpointId, Planned> planned_;      // With neighbours.
     base::TimePoint late_until_ = base::TimePoint::min();
+    base::Duration slowness_{};
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;
 };

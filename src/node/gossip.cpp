@@ -7,6 +7,13 @@
 
 namespace grapevine::node {
 
+namespace {
+
+// More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
+constexpr std::size_t kNewcomerFetchesMax = 40;
+
+}  // namespace
+
 Gossip::Gossip(const base::EndpointId& self, const GossipConfig& config, base::Rng& rng, telemetry::Ledger& ledger)
     : self_(self), config_(config), rng_(rng), ledger_(ledger) {}
 
@@ -25,9 +32,15 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
             return base::fail(base::ErrorCode::exhausted, "topic '" + topic.short_hex() + "': already in " +
                                                               std::to_string(config_.topics_max) + " topics");
         }
+        TopicConfig config = config_.topic;
+        if (topic == config_.mesh_topic) {
+            config.membership.growth = membership::Growth::by_owner;
+            config.broadcast.pull.is_allowed = false;
+            config.broadcast.newcomer_fetches_max = kNewcomerFetchesMax;
+        }
         it = topics_
                  .emplace(std::piecewise_construct, std::forward_as_tuple(topic),
-                          std::forward_as_tuple(self_, config_.topic, rng_, ledger_))
+                          std::forward_as_tuple(self_, config, rng_, ledger_))
                  .first;
         it->second.set_own_data(own_data_);
     }
@@ -36,11 +49,11 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
     return {};
 }
 
-void Gossip::ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
-                          GossipEffects& out) {
+void Gossip::ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, membership::Asking asking,
+                          base::TimePoint now, GossipEffects& out) {
     const auto it = topics_.find(topic);
     if (it == topics_.end()) return;
-    it->second.ask_for_room(peer, now, effects_);
+    it->second.ask_for_room(peer, asking, now, effects_);
     forward(topic, out);
 }
 
@@ -88,9 +101,14 @@ void Gossip::on_peer_lost(const base::TopicId& topic, const base::EndpointId& pe
     forward(topic, out);
 }
 
-void Gossip::set_late(base::TimePoint until, base::Duration lag) {
+void Gossip::set_late(base::TimePoint until) {
     for (auto& [id, topic] : topics_)
-        topic.set_late(until, lag);
+        topic.set_late(until);
+}
+
+void Gossip::set_slowness(base::Duration slowness) {
+    for (auto& [id, topic] : topics_)
+        topic.set_slowness(slowness);
 }
 
 void Gossip::on_deadline(base::TimePoint now, GossipEffects& out) {

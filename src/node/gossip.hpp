@@ -26,6 +26,9 @@ inline constexpr std::size_t kTopicsMax = 64;
 
 struct GossipConfig {
     TopicConfig topic;
+    // The directory knows its members (membership::Growth). And nobody pulls there: its tree is deep in a mass join,
+    // when CPU time is what counts.
+    std::optional<base::TopicId> mesh_topic;
     std::size_t topics_max = kTopicsMax;
 };
 
@@ -55,8 +58,8 @@ public:
     base::Status subscribe(const base::TopicId& topic, const std::vector<base::EndpointId>& peers, base::TimePoint now,
                            GossipEffects& out);
     // See membership::HyParView::ask_for_room; no effect when not in the topic.
-    void ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
-                      GossipEffects& out);
+    void ask_for_room(const base::TopicId& topic, const base::EndpointId& peer, membership::Asking asking,
+                      base::TimePoint now, GossipEffects& out);
     // Says goodbye and forgets the topic; no effect when not in it.
     void leave(const base::TopicId& topic, base::TimePoint now, GossipEffects& out);
     // ErrorCode::not_found when not in the topic; otherwise as broadcast::Plumtree::broadcast.
@@ -71,7 +74,9 @@ public:
     void on_peer_lost(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
     // This node is short of CPU time until then.
-    void set_late(base::TimePoint until, base::Duration lag);
+    void set_late(base::TimePoint until);
+    // See base/slowness.hpp.
+    void set_slowness(base::Duration slowness);
     void on_deadline(base::TimePoint now, GossipEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 

@@ -61,7 +61,7 @@ protected:
 
     telemetry::Ledger ledger_;
     base::Rng rng_{1};
-    GossipConfig config_{{}, 2};
+    GossipConfig config_{{}, {}, 2};
     Gossip gossip_{peer(0), config_, rng_, ledger_};
 };
 

@@ -38,7 +38,7 @@
 
 namespace grapevine::node {
 
-inline constexpr std::size_t kWatchesMax = 16;
+inline constexpr std::size_t kWatchesMax = 128;
 inline constexpr std::size_t kWatchGatewaysMax = 16;  // As many as an answer has.
 inline constexpr std::size_t kWatchBansMax = 16;
 inline constexpr std::size_t kWatchedMeshesMax = 1024;  // BackboneConfig::meshes_max.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "base/overloaded.hpp"
 #include "node/node_impl.hpp"
 
@@ -18,7 +19,16 @@ constexpr double kHopBounds[] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 15};
 GossipConfig gossip_config(const Config& config) {
     GossipConfig gossip;
     gossip.topic.membership.source_of = config.source_of;
+    if (!config.mesh) return gossip;
+    gossip.mesh_topic = Node::topic_of_mesh(config.mesh->mesh);
+    gossip.topic.membership.shuffle_interval = kProbesPerRandomProbe * config.mesh->probe_interval;
     return gossip;
+}
+
+paths::LinkMonitorConfig monitor_config(const Config& config) {
+    paths::LinkMonitorConfig monitor{.rtt_of = config.rtt_of};
+    if (config.mesh) monitor.period = config.mesh->probe_interval;
+    return monitor;
 }
 
 base::Status not_for_applications() {
@@ -39,7 +49,7 @@ Node::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& rn
       limits_(admission::RateConfig{}),
       gossip_(key.id(), gossip_config(config), rng, ledger),
       book_(paths::AddressBookConfig{}),
-      monitor_(paths::LinkMonitorConfig{.rtt_of = config.rtt_of}),
+      monitor_(monitor_config(config)),
       ports_for_(config.ports_for) {
     if (config.mesh) mesh_ = std::make_unique<MeshPart>(*config.mesh, config.incarnation, key, rng, ledger, *this);
 }
@@ -64,7 +74,7 @@ void Node::Impl::on_gossip(const base::EndpointId& from, const base::TopicId& to
     if (is_own_topic(topic) && !takes_gossip(from, topic, message)) return;
     if (!may_speak(from, topic, message)) return;
     if (is_mesh_topic(topic) && !has_merit(from, message)) return;
-    if (is_mesh_topic(topic)) mesh_->exchanges.on_sends_here(from);
+    if (is_mesh_topic(topic)) mesh_->exchanges.on_sends_here(from, now_);
     const auto* membership = std::get_if<wire::MembershipMessage>(&message);
     const auto* goodbye = membership == nullptr ? nullptr : std::get_if<wire::Disconnect>(membership);
     const bool is_last = is_mesh_topic(topic) && goodbye != nullptr && !goodbye->alive;
@@ -92,7 +102,11 @@ void Node::Impl::on_effect(const base::TopicId& topic, TopicEffect& effect) {
                        let_go(e.peer);
                        work_.tell(DropPeer{e.peer});
                    },
-                   [&](membership::NeighborUp& e) { on_neighbor_up(topic, e.peer); },
+                   [&](membership::NeighborUp& e) {
+                       if (is_mesh_topic(topic) && e.priority == wire::Priority::high)
+                           mesh_->directory.on_urgent_neighbor(e.peer, now_);
+                       on_neighbor_up(topic, e.peer);
+                   },
                    [&](membership::NeighborDown& e) { on_neighbor_down(topic, e.peer, e.reason); },
                    [&](membership::PeerDataLearned& e) { on_peer_data(e.peer, e.data); },
                    [&](membership::Isolated&) { set_connectivity(topic, paths::Connectivity::isolated); },
@@ -143,7 +157,8 @@ void Node::Impl::on_neighbor_down(const base::TopicId& topic, const base::Endpoi
     if (is_mesh_topic(topic)) {
         work_.tell(MeshNeighborChanged{NeighborChange::down, peer});
         update_neighbors();
-        if (reason == membership::DownReason::connection_closed) replace_neighbor(peer);
+        const bool is_left_alone = reason == membership::DownReason::left && mesh_neighbors().empty();
+        if (reason == membership::DownReason::connection_closed || is_left_alone) replace_neighbor(peer);
         return;
     }
     if (is_backbone(topic))
@@ -300,7 +315,8 @@ void Node::Impl::abandon(const base::EndpointId& peer) {
 
 void Node::Impl::on_deadline() {
     monitor_.on_deadline(now_, work_.links);
-    if (is_late()) gossip_.set_late(monitor_.late_until(), monitor_.lag());
+    if (is_late()) gossip_.set_late(monitor_.late_until());
+    gossip_.set_slowness(slowness_.at(now_));
     gossip_.on_deadline(now_, work_.gossip);
     std::vector<base::EndpointId> given_up;
     for (const auto& [peer, until] : silent_until_)
@@ -324,6 +340,7 @@ std::optional<base::TimePoint> Node::Impl::next_deadline() const {
     for (const auto& [topic, seeds] : topic_seeds_)
         deadline = base::earliest(deadline, seeds.next_deadline());
     if (!mesh_) return deadline;
+    deadline = base::earliest(deadline, mesh_->top_up.next_deadline());
     deadline = base::earliest(deadline, mesh_->exchanges.next_deadline());
     deadline = base::earliest(deadline, mesh_->directory.next_deadline());
     deadline = base::earliest(deadline, mesh_->seeds.next_deadline());
@@ -439,7 +456,18 @@ void Node::on_deadline(base::TimePoint now, Effects& out) {
     if (!impl_->left_) impl_->handle(now, out, [&] { impl_->on_deadline(); });
 }
 std::optional<base::TimePoint> Node::next_deadline() const {
-    return impl_->next_deadline();
+    if (impl_.take_change()) deadline_ = impl_->next_deadline();
+#ifndef NDEBUG
+    GRAPEVINE_ASSERT(deadline_ == impl_->next_deadline(), "only inputs move the deadline");
+#endif
+    return deadline_;
+}
+void Node::on_timer_lag(base::Duration lag, base::TimePoint now) {
+    impl_->slowness_.on_timer(lag, now);
+    impl_->monitor_.on_timer_lag(lag, now);
+}
+base::Duration Node::slowness(base::TimePoint now) const {
+    return impl_->slowness_.at(now);
 }
 void Node::leave(base::TimePoint now, Effects& out) {
     if (!impl_->left_) impl_->handle(now, out, [&] { impl_->leave(); });

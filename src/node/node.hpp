@@ -20,9 +20,8 @@
 //     kNeighborsWanted others are there. Passive views alone are thin where nodes restart often (they are filled once a
 //     minute), and a small mesh would then fall into parts that know of each other but have no link.
 //  7. A Join is always answered, also from a neighbour: it has restarted before it was missed, and knows nobody.
-//  8. HyParView leaves some nodes with few neighbours for good, because all whom they ask are full. Once the joins of
-//     its start are over, such a node asks members whose digests show room, one at a time and ever more rarely, until
-//     it has kNeighborsWanted. It does so when it wakes for its neighbours anyway.
+//  8. A newcomer gets one neighbour by its join, as a rule, and no random walk evicts anybody for it. A node that is
+//     short of neighbours asks members whose digests show room, until it has kNeighborsWanted (top_up.hpp).
 //  9. A node whose places were taken by a flood of newcomers from one network (membership/eviction.hpp) asks members of
 //     other networks to be its neighbours.
 // 10. Gossip passes a statement on only if the directory finds some merit in it. Else a flood of junk would use up the
@@ -30,7 +29,8 @@
 // 11. Gossip does not pass on what it has carried lately. So if an exchange brings back a digest that the mesh has seen
 //     and forgotten, as after a short partition, this node begins an exchange with each of its neighbours.
 // 12. A member that was cut off and answers a probe (directory/probes.hpp) is asked to be a neighbour; one a second.
-// 13. While this node is late (paths/link_monitor.hpp), it accuses nobody and looks for no further neighbours.
+// 13. While this node is late (paths/link_monitor.hpp), it accuses nobody.
+// 14. Long before that, whatever is done because an answer is missing waits longer (base/slowness.hpp).
 
 #include <functional>
 #include <memory>
@@ -41,12 +41,14 @@
 
 #include "admission/rate_limits.hpp"
 #include "base/bounded.hpp"
+#include "base/change_noting.hpp"
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
 #include "base/rng.hpp"
 #include "directory/twin.hpp"
 #include "fabric/fabric_types.hpp"
 #include "node/node_types.hpp"
+#include "node/top_up.hpp"
 #include "paths/address_book.hpp"
 #include "paths/observed_addresses.hpp"
 #include "paths/seeds.hpp"
@@ -62,9 +64,6 @@ inline constexpr base::Duration kSilenceMax = std::chrono::seconds(3);
 inline constexpr std::size_t kKnownRelaysMax = 16;
 inline constexpr std::size_t kIntroducersMax = 2;
 inline constexpr std::size_t kWitnessesMax = 3;
-inline constexpr std::size_t kNeighborsWanted = 5;  // Rule 6: HyParView's active view of a mesh of a thousand.
-// Rule 8: between two requests. The first is the interval of digests, so that they show what the last request changed.
-inline constexpr base::Duration kTopUpMin = std::chrono::seconds(2), kTopUpMax = std::chrono::minutes(5);
 // Steps that one input may set off (work.hpp). What is more follows after a pause, so that nothing keeps the loop.
 inline constexpr std::size_t kWorkAtOnce = 4096;
 inline constexpr base::Duration kWorkPause = std::chrono::milliseconds(1);
@@ -127,6 +126,9 @@ public:
     void give_up_found(const base::EndpointId& peer, base::TimePoint now, Effects& out);
     void set_seed(const wire::EndpointAddr& seed, base::TimePoint now, Effects& out);
     void set_load(const wire::Load& load, base::TimePoint now, Effects& out);
+    // A timer of the host ran so much too late. Rules 13 and 14.
+    void on_timer_lag(base::Duration lag, base::TimePoint now);
+    [[nodiscard]] base::Duration slowness(base::TimePoint now) const;
 
     void on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message,
                    base::TimePoint now, Effects& out);
@@ -327,7 +329,9 @@ public:
 
 private:
     class Impl;
-    std::unique_ptr<Impl> impl_;
+    // The deadline is asked for after each packet, and most packets do not get here.
+    base::ChangeNoting<Impl> impl_;
+    mutable std::optional<base::TimePoint> deadline_;
 };
 
 }  // namespace grapevine::node

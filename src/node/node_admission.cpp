@@ -138,6 +138,13 @@ void Node::Impl::on_revocations(ListSource source, base::ByteView envelope) {
         (void)gossip_.broadcast(mesh_->topic, base::Bytes(envelope.begin(), envelope.end()), wire::ScopeKind::swarm,
                                 now_, work_.gossip);
     }
+    // A revoked neighbour gets the list whole: it would have no time to ask for it.
+    for (const admission::Effect& effect : effects) {
+        const auto* revoked = std::get_if<admission::Revoked>(&effect);
+        if (revoked == nullptr) continue;
+        for (const admission::Holder& holder : revoked->holders)
+            if (is_mesh_neighbor(holder.id)) say_whole(holder.id, base::Bytes(envelope.begin(), envelope.end()));
+    }
     work_.post(tracer_.cause());
     if (!effects.empty()) work_.post(std::move(effects), tracer_.cause());
 }

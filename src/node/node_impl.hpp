@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "admission/rate_limits.hpp"
+#include "base/slowness.hpp"
 #include "base/token_bucket.hpp"
 #include "directory/directory.hpp"
 #include "node/delivery_spans.hpp"
@@ -141,8 +142,7 @@ public:
         Questions questions;
         RevocationLists lists;
         std::vector<Service*> services;
-        base::TimePoint top_up_at;  // Rule 8: not before.
-        base::Duration top_up_backoff = kTopUpMin;
+        TopUp top_up;
         base::TimePoint resist_at;     // Rule 9: not before.
         base::TimePoint ask_found_at;  // Rule 12: not before.
         base::TokenBucket denials_told;
@@ -187,6 +187,7 @@ public:
     Gossip gossip_;
     paths::AddressBook book_;
     paths::LinkMonitor monitor_;
+    base::Slowness slowness_;
     std::vector<base::SocketAddr> addrs_;         // Of this machine, as they are announced.
     std::vector<wire::RelayUrl> relays_;          // By which it is reached, best first.
     base::IpFamily family_ = base::IpFamily::v4;  // By which this machine reaches others best.
@@ -276,6 +277,7 @@ private:
     void on_seed_doubted(const base::EndpointId& id);
     void replace_neighbor(const base::EndpointId& lost);
     void top_up_neighbors();
+    void say_whole(const base::EndpointId& peer, const base::Bytes& envelope);
     // A random member that has an address, is no neighbour, and `fits`.
     std::optional<wire::EndpointAddr> pick_member(
         const std::function<bool(const base::EndpointId&, const wire::Digest&)>& fits);

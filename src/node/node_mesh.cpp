@@ -15,12 +15,6 @@ using base::Overloaded;
 
 namespace {
 
-// Of a statement, as if it had just begun its way.
-wire::BroadcastMessage whole(const base::Bytes& envelope) {
-    return wire::Gossip{base::MessageId{base::blake3(envelope)}, envelope,
-                        wire::Scope{wire::ScopeKind::swarm, wire::Round{0}}};
-}
-
 directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* contexts,
                                    directory::Admission* admission, directory::Witness* witness) {
     directory::Config config;
@@ -30,6 +24,7 @@ directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* 
     config.release = mesh.release;
     config.gossip_interval = mesh.gossip_interval;
     config.staleness = mesh.staleness;
+    config.probe_interval = kProbesPerRandomProbe * mesh.probe_interval;
     config.verified = mesh.verified;
     config.statements = mesh.statements;
     config.contexts = contexts;
@@ -38,12 +33,17 @@ directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* 
     return config;
 }
 
-// Who is in the mesh, and where.
-bool changes_members(const directory::Effect& effect) {
+// A gateway tells of all members. Other nodes only need to know the gateways, and where they are.
+bool changes_fabric(const directory::Effect& effect, const directory::Directory& directory) {
+    const auto counts = [&](const base::EndpointId& id) {
+        const directory::Entry* entry = directory.find(id);
+        return directory.config().type == kGatewayType || (entry != nullptr && entry->digest().type == kGatewayType);
+    };
+    if (const auto* added = std::get_if<directory::EntryAdded>(&effect)) return counts(added->id);
     if (const auto* updated = std::get_if<directory::EntryUpdated>(&effect))
-        return updated->change != directory::Change::refreshed;
-    return std::holds_alternative<directory::EntryAdded>(effect) ||
-           std::holds_alternative<directory::EntryRemoved>(effect);
+        return updated->change == directory::Change::changed ? counts(updated->id)
+                                                             : updated->change == directory::Change::restarted;
+    return std::holds_alternative<directory::EntryRemoved>(effect);
 }
 
 EntryChange entry_change(directory::RemovalCause cause) {
@@ -88,7 +88,8 @@ Node::Impl::MeshPart::MeshPart(const MeshConfig& mesh, delivery::Incarnation inc
       exchanges(directory, node.tracer_, ledger, [&node](const auto& peer) { return node.is_mesh_neighbor(peer); }),
       questions(fabric, admission, node.delivery_spans_),
       lists(admission),
-      services{&pings, &punching, &exchanges, &questions, &lists} {}
+      services{&pings, &punching, &exchanges, &questions, &lists},
+      top_up(mesh.staleness * 2 / 3, rng) {}
 
 void Node::Impl::start() {
     if (!mesh_) return;
@@ -159,7 +160,8 @@ void Node::Impl::carry_out(DirectoryWork& work) {
     const Within step(*this, stale.empty() ? Tracer::Step() : tracer_.pruned(stale, mesh_->config.staleness));
     for (const auto& effect : work.effects)
         on_directory_effect(effect, work.told_by);
-    if (std::any_of(work.effects.begin(), work.effects.end(), changes_members)) refresh_fabric();
+    const auto concerns_fabric = [this](const auto& effect) { return changes_fabric(effect, mesh_->directory); };
+    if (std::ranges::any_of(work.effects, concerns_fabric)) refresh_fabric();
     mesh_->watch_server.pump(now_, work_.out());
 }
 
@@ -172,6 +174,8 @@ void Node::Impl::on_directory_effect(const directory::Effect& effect, const std:
             [&](const directory::EntryAdded& e) {
                 const Within step(*this, tracer_.discovered(e.id, e.source));
                 on_known(e.id);
+                if (e.source != directory::Source::bootstrap)
+                    mesh_->top_up.on_member_added(mesh_->directory.size(), now_);
                 DirectoryChanged joined;
                 joined.id = e.id;
                 joined.name = mesh_->directory.name_of(e.id);
@@ -206,13 +210,16 @@ void Node::Impl::on_directory_effect(const directory::Effect& effect, const std:
             [&](const directory::Refused& e) {
                 if (e.refusal != directory::Refusal::other_life) return;
                 if (const directory::Entry* known = mesh_->directory.find(e.from))  // Rule 2.
-                    say({e.from}, mesh_->topic, whole(known->envelope()));
+                    say_whole(e.from, known->envelope());
             },
         },
         effect);
 }
 
 void Node::Impl::broadcast_statement(const directory::BroadcastStatement& statement) {
+    // The first neighbour makes a new digest. It would fetch this one, too, and pass it on.
+    if (statement.cause == directory::Cause::first && mesh_neighbors().empty())
+        return tracer_.broadcast_done(statement);
     const auto receipt =
         gossip_.broadcast(mesh_->topic, statement.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
     if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
@@ -226,7 +233,7 @@ void Node::Impl::carry_out(MemberFound& found) {
     if (mesh_neighbors().empty())
         (void)gossip_.subscribe(mesh_->topic, {found.id}, now_, work_.gossip);
     else
-        gossip_.ask_for_room(mesh_->topic, found.id, now_, work_.gossip);
+        gossip_.ask_for_room(mesh_->topic, found.id, membership::Asking::insisting, now_, work_.gossip);
 }
 
 // A member is known, or says something new of itself: its addresses are candidates, and a seed among them is live; but
@@ -292,31 +299,29 @@ void Node::Impl::set_seed(const wire::EndpointAddr& seed) {
 void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
     auto neighbors = mesh_neighbors();
     std::erase(neighbors, lost);
-    // Each Join makes several others evict somebody.
-    if (left_ || neighbors.size() >= (is_late() ? 1 : kNeighborsWanted)) return;
+    if (left_ || neighbors.size() >= kNeighborsWanted) return;
     const auto via = pick_member([&](const base::EndpointId& id, const wire::Digest&) { return id != lost; });
     if (via) subscribe(mesh_->topic, &*via, paths::AddressSource::directory);
 }
 
 // Rule 8.
 void Node::Impl::top_up_neighbors() {
-    const Topic* topic = now_ < mesh_->top_up_at || is_late() ? nullptr : gossip_.find(mesh_->topic);
-    if (topic == nullptr || !topic->membership().of_standing(now_)) return;
-    const std::size_t neighbors = topic->membership().active().size();
-    if (neighbors == 0 || neighbors >= kNeighborsWanted) return;
-    mesh_->top_up_at = now_ + mesh_->top_up_backoff;
-    mesh_->top_up_backoff = std::min(mesh_->top_up_backoff * 2, kTopUpMax);
+    mesh_->top_up.on_slowness(slowness_.at(now_), now_);
+    const auto in_vain = mesh_->top_up.take_turn(now_);
+    if (!in_vain) return;
     // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
     // be out of reach.
-    const bool is_first = mesh_->top_up_backoff == kTopUpMin * 2;
-    for (std::size_t most = kNeighborsWanted - (is_first ? 1 : 0); most < membership::Config{}.active_view_max;
-         ++most) {
+    const std::size_t least = kNeighborsWanted - (*in_vain < 2 ? 1 : 0);
+    for (std::size_t most = least; most < membership::Config{}.active_view_max; ++most) {
         const auto member = pick_member([&](const base::EndpointId& id, const wire::Digest& digest) {
             return digest.neighbors.size() <= most && !mesh_->directory.is_suspected(id);
         });
         if (!member) continue;
         book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
-        return gossip_.ask_for_room(mesh_->topic, member->id, now_, work_.gossip);
+        const auto asking =
+            most <= kNeighborsWanted && *in_vain < 3 ? membership::Asking::polite : membership::Asking::insisting;
+        mesh_->top_up.on_asked();
+        return gossip_.ask_for_room(mesh_->topic, member->id, asking, now_, work_.gossip);
     }
 }
 
@@ -365,11 +370,17 @@ bool Node::Impl::is_mesh_neighbor(const base::EndpointId& peer) const {
 
 void Node::Impl::update_neighbors() {
     if (left_) return;
-    mesh_->top_up_at = now_ + kTopUpMin;  // HyParView's own repair comes first.
-    mesh_->top_up_backoff = kTopUpMin;
     auto neighbors = mesh_neighbors();
+    mesh_->top_up.set_neighbors(neighbors.size(), now_);
     if (neighbors.size() > wire::kDigestNeighborsMax) neighbors.resize(wire::kDigestNeighborsMax);
     mesh_->directory.set_neighbors(std::move(neighbors), now_, work_.directory);
+}
+
+// As if the statement had just begun its way.
+void Node::Impl::say_whole(const base::EndpointId& peer, const base::Bytes& envelope) {
+    const wire::Scope scope{wire::ScopeKind::swarm, wire::Round{0}};
+    say({peer}, mesh_->topic,
+        wire::BroadcastMessage(wire::Gossip{base::MessageId{base::blake3(envelope)}, envelope, scope}));
 }
 
 // Last words go whole to every neighbour: nobody is left to answer a graft after an announcement.
@@ -380,12 +391,14 @@ void Node::Impl::say_to_lazy(const directory::Effects& effects) {
         const auto* statement = std::get_if<directory::BroadcastStatement>(&effect);
         if (statement == nullptr) continue;
         for (const auto& peer : topic->broadcast().peers(broadcast::LinkState::lazy))
-            say({peer}, mesh_->topic, whole(statement->envelope));
+            say_whole(peer, statement->envelope);
     }
 }
 
 void Node::Impl::mesh_deadline() {
     mesh_->exchanges.set_late(monitor_.late_until());
+    mesh_->exchanges.set_slowness(slowness_.at(now_));
+    mesh_->directory.set_slowness(slowness_.at(now_));
     mesh_->exchanges.on_deadline(now_, work_);
     mesh_->admission.on_deadline(now_, work_.admission);
     mesh_->delivery.outbox().on_deadline(now_, work_.outbox);

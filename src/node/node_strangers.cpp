@@ -68,7 +68,7 @@ void Node::Impl::resist_eclipse() {
     });
     if (!member) return;
     book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
-    gossip_.ask_for_room(mesh_->topic, member->id, now_, work_.gossip);
+    gossip_.ask_for_room(mesh_->topic, member->id, membership::Asking::insisting, now_, work_.gossip);
 }
 
 }  // namespace grapevine::node

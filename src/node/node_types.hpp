@@ -62,6 +62,10 @@ struct AdmissionConfig {
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
 };
 
+inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(10);  // A third of QUIC's idle timeout.
+// What else an idle node does keeps this pace: the probe of a random member, and the shuffle.
+inline constexpr int kProbesPerRandomProbe = 60;
+
 struct MeshConfig {
     std::string mesh;  // Checked by wire::parse_name before it gets here.
     std::string type;
@@ -79,6 +83,7 @@ struct MeshConfig {
     wire::Release release{};  // Of the program, told to others. Not told: nothing is said, as by release 0.1.0.
     KnownPeers known{};       // As known_peers() of this node's former life said.
     directory::StatementPool* statements = nullptr;  // As `verified`; null: each node stores every digest itself.
+    base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
 };
 
 struct Judgement {

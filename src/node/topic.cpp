@@ -22,8 +22,9 @@ void Topic::join(const std::vector<base::EndpointId>& peers, base::TimePoint now
     route_membership(now, out);
 }
 
-void Topic::ask_for_room(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out) {
-    membership_.ask_for_room(peer, now, membership_effects_);
+void Topic::ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now,
+                         TopicEffects& out) {
+    membership_.ask_for_room(peer, asking, now, membership_effects_);
     route_membership(now, out);
 }
 

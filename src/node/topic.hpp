@@ -42,7 +42,7 @@ public:
 
     void set_own_data(wire::PeerData data) { membership_.set_own_data(std::move(data)); }
     void join(const std::vector<base::EndpointId>& peers, base::TimePoint now, TopicEffects& out);
-    void ask_for_room(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
+    void ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now, TopicEffects& out);
     // See broadcast::Plumtree::broadcast.
     base::Result<broadcast::Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
                                                TopicEffects& out);
@@ -50,9 +50,10 @@ public:
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
     void quit(base::TimePoint now, TopicEffects& out);
 
-    void set_late(base::TimePoint until, base::Duration lag) {
-        membership_.set_late(until);
-        broadcast_.set_late(until, lag);
+    void set_late(base::TimePoint until) { membership_.set_late(until); }
+    void set_slowness(base::Duration slowness) {
+        membership_.set_slowness(slowness);
+        broadcast_.set_slowness(slowness);
     }
     void on_deadline(base::TimePoint now, TopicEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

@@ -39,11 +39,16 @@ void LinkMonitor::unreachable(const base::EndpointId& peer, base::TimePoint now,
     }
 }
 
+void LinkMonitor::on_timer_lag(base::Duration lag, base::TimePoint now) {
+    if (links_.empty() || lag <= config_.lag_max) return;
+    lag_ = lag;
+    late_until_ = std::max(late_until_, now + std::clamp(4 * lag_, config_.late_min, config_.late_max));
+}
+
 void LinkMonitor::on_deadline(base::TimePoint now, LinkEffects& out) {
     if (!links_.empty() && now - next_tick_ > config_.lag_max) {
         ++counters_.late_ticks;
-        lag_ = now - next_tick_;
-        late_until_ = std::max(late_until_, now + std::clamp(4 * lag_, config_.late_min, config_.late_max));
+        on_timer_lag(now - next_tick_, now);
     }
     for (auto& [peer, link] : links_)
         settle(peer, link, now, out);
@@ -69,7 +74,7 @@ void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::TimePoi
         link.probe->verdict_at = std::max(link.probe->verdict_at, patient);
         if (now < patient) return;
     }
-    const bool is_late = now < late_until_ && now - link.heard_at < config_.silence_max;
+    const bool is_late = now < late_until_ && now - link.heard_at < config_.silence_max + config_.period * 3 / 2;
     if (is_late || now - link.probe->verdict_at > config_.stall_max) {
         ++counters_.stalls;
         probe(peer, link, now, config_.verdict, SilenceCause::silent, out);

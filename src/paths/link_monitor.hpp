@@ -14,9 +14,10 @@
 //  5. A verdict that comes later than `stall_max` after it was due says that this process did not run, not that the
 //     peers were silent: their answers may wait unread. All open probes start again.
 //  6. A tick that comes more than `lag_max` after it was due says that this process is *late*: it is short of CPU time,
-//     and so may its peers be. It counts as late for four times that delay, within `late_min` and `late_max`. Meanwhile
-//     probes start again instead of ending in Silent, unless the peer has been silent for `silence_max` (Dadgar,
-//     Phillips, Currey: "Lifeguard", 2018, section IV-A).
+//     and so may its peers be. It counts as late for four times that delay, within `late_min` and `late_max`. Other
+//     timers tell the same. Meanwhile
+//     probes start again instead of ending in Silent, unless the peer has been silent for `silence_max` more than usual
+//     (Dadgar, Phillips, Currey: "Lifeguard", 2018, section IV-A).
 //  7. Silent is said once per silence; when such a link is heard again, Recovered is said once.
 //
 // What was heard is pulled: before on_deadline, the owner reports for each link when a packet last came, so that the
@@ -45,7 +46,7 @@ struct LinkMonitorConfig {
     base::Duration lag_max = std::chrono::milliseconds(200);
     base::Duration late_min = std::chrono::milliseconds(3500);  // Three more ticks: one may be on time by chance.
     base::Duration late_max = std::chrono::seconds(5);
-    base::Duration silence_max = std::chrono::seconds(10);
+    base::Duration silence_max = std::chrono::milliseconds(8500);  // After the probe was due.
     std::size_t links_max = 256;
     // The smoothed round trip of a link; may be empty. The verdict of rule 3 is at least kVerdictRoundTrips of them,
     // and at most `verdict_max`: on a slow link, a probe waits behind other packets.
@@ -97,6 +98,7 @@ public:
     void heard(const base::EndpointId& peer, base::TimePoint at);
     void unreachable(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
 
+    void on_timer_lag(base::Duration lag, base::TimePoint now);
     void on_deadline(base::TimePoint now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 

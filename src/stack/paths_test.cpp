@@ -252,6 +252,7 @@ TEST_F(StreamOverPaths, ADirectWayThatDiesIsLeftWithinASecondAndComesBack) {
 
 TEST_F(StreamOverPaths, AnotherAddressOfTheRouterIsNoticedAndNothingIsLost) {
     open();
+    cluster_.run_for(2s);  // The two become neighbours.
     transfer(2'000'000);
     cluster_.nat(a_).forget(base::SocketAddr::v4(203, 0, 113, 99, 0));
     transfer(2'000'000);

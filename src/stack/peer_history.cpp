@@ -154,6 +154,11 @@ void PeerHistory::on(const Event& event, base::TimePoint now) {
 
 void PeerHistory::on(const DirectoryChanged& changed, base::TimePoint now) {
     if (changed.change == EntryChange::updated) return;
+    const bool is_full = peers_.size() >= config_.subjects_max;
+    if (is_full && changed.change == EntryChange::joined && peers_.find(changed.id) == nullptr) {  // Rule 3.
+        ++counters_.subjects_forgotten;
+        return;
+    }
     History& history = story_of(changed.id);
     if (!changed.name.empty()) history.name = changed.name;
     history.known.reset();
@@ -345,11 +350,13 @@ std::vector<base::EndpointId> PeerHistory::unanswered(base::TimePoint from, base
     std::vector<base::EndpointId> out;
     for (const auto& [id, entry] : peers_.all()) {
         const std::vector<HistoryEvent>& events = entry.first.events;
-        const auto last = std::find_if(events.rbegin(), events.rend(), [](const HistoryEvent& event) {
-            return event.kind == HistoryKind::connected || event.kind == HistoryKind::dial_failed;
-        });
-        const bool failed = last != events.rend() && last->kind == HistoryKind::dial_failed;
-        if (entry.first.known && failed && last->last >= from && last->first <= until) out.push_back(id);
+        const auto connected =
+            std::ranges::find(events.rbegin(), events.rend(), HistoryKind::connected, &HistoryEvent::kind);
+        const auto last = std::ranges::find(events.rbegin(), connected, HistoryKind::dial_failed, &HistoryEvent::kind);
+        if (!entry.first.known || last == connected || last->last < from) continue;
+        const auto first =
+            std::ranges::find(connected.base(), events.end(), HistoryKind::dial_failed, &HistoryEvent::kind);
+        if (first->first <= until) out.push_back(id);
     }
     return out;
 }

@@ -167,6 +167,7 @@ TEST_F(Spans, ADeathNamesItsAccusersAndLinksToTheirWords) {
         ASSERT_EQ(accept->name(), "mesh.gossip.accept");
         const Told* said = parent_of(all, *accept);
         ASSERT_NE(said, nullptr);
+        if (said->text("cause") == "confirmation") continue;  // Of an accuser that was a moment ahead.
         EXPECT_EQ(said->text("cause"), "accusation");
         const Told* own = parent_of(all, *said);
         ASSERT_NE(own, nullptr);

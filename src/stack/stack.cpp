@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/slowness.hpp"
 #include "stack/stack_impl.hpp"
 #include "wire/path_probe.hpp"
 
@@ -61,6 +62,10 @@ void Stack::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) 
     impl_->pump(now);
     for (const auto& peer : impl_->links_.peers_at(remote))
         impl_->drive(now, [&](node::Effects& out) { impl_->node_.on_unreachable(peer, now, out); });
+}
+
+void Stack::on_timer_lag(base::Duration lag, base::TimePoint now) {
+    if (lag > base::Slowness::kLagUsual) impl_->node_.on_timer_lag(lag, now);
 }
 
 void Stack::on_deadline(base::TimePoint now) {

@@ -19,6 +19,8 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     quic.trust_in = std::move(trust_in);
     quic.source_of = std::move(source_of);
     quic.is_relayed = paths::is_relayed;
+    if (config.mesh && quic.keep_alive > base::Duration::zero())  // Else it would come between two probes.
+        quic.keep_alive = std::max(quic.keep_alive, config.mesh->probe_interval * 8 / 5);
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
     return quic;

@@ -193,6 +193,7 @@ base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const 
 void Stack::Impl::help_unanswered() {
     for (auto it = unanswered_.begin(); it != unanswered_.end();) {
         auto& [peer, dial] = *it;
+        if (dial.help_at <= now_ && !std::exchange(dial.was_put_off, true)) dial.help_at += node_.slowness(now_);
         if (dial.help_at > now_) {
             ++it;
             continue;

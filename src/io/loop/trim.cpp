@@ -59,6 +59,10 @@ bool keep_free_heap() {
     return !environment_decides() && ::mallopt(M_TRIM_THRESHOLD, static_cast<int>(kHeapKept)) == 1;
 }
 
+void grow_heaps_in_large_steps() {
+    ::mallopt(M_TOP_PAD, 16 << 20);
+}
+
 void trim_heap() {
     ::malloc_trim(0);
 }

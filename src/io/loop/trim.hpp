@@ -29,6 +29,10 @@ inline constexpr std::size_t kHeapKept = 2U << 20U;
 // False if nothing was changed.
 bool keep_free_heap();
 
+// For a process that is about to take gigabytes: the heaps of other threads than the first grow by a system call for
+// each page otherwise.
+void grow_heaps_in_large_steps();
+
 // Free heap goes back, in whole pages, wherever in the heap they are: some twenty microseconds for an idle
 // node, and a page fault for each page that is taken again.
 void trim_heap();

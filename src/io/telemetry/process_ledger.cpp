@@ -84,9 +84,13 @@ public:
         OpenDescriptor fresh{Life(ledger_, Kind::descriptor), {}, {}, inherited};
         if (what) fresh.what = Life(ledger_, *what);
         if (is_socket(fd)) fresh.socket = Life(ledger_, Kind::socket);
-        fds_.insert_or_assign(fd, std::move(fresh));
+        erase(fd);
+        fds_.emplace(fd, std::move(fresh));
+        inherited_fds_ += inherited ? 1 : 0;
     }
-    void erase(int fd) { fds_.erase(fd); }
+    void erase(int fd) {
+        if (const auto gone = fds_.extract(fd); gone && gone.mapped().inherited) --inherited_fds_;
+    }
     [[nodiscard]] bool knows(int fd) const { return fds_.contains(fd); }
 
     [[nodiscard]] ProcessCensus census() const {
@@ -94,8 +98,7 @@ public:
         telemetry::add(out.census, ledger_);
         out.connection_room = connection_room_;
         out.inherited_threads = threads_.size();
-        out.inherited_fds = static_cast<std::uint64_t>(
-            std::count_if(fds_.begin(), fds_.end(), [](const auto& entry) { return entry.second.inherited; }));
+        out.inherited_fds = inherited_fds_;
         return out;
     }
 
@@ -105,6 +108,7 @@ public:
 
 private:
     std::map<int, OpenDescriptor> fds_;
+    std::uint64_t inherited_fds_ = 0;  // Counted ahead: each node of the process asks, and each has a descriptor.
     std::vector<Life> threads_;
 };
 

@@ -22,9 +22,12 @@ namespace {
 
 constexpr std::size_t kGatewaysOfMesh = 2;
 constexpr std::array<const char*, 3> kOtherTypes{"broker", "compute", "registry"};
+constexpr int kProbesOfStaleness = 9;
+constexpr std::size_t kMeshesAtOnce = 4;
+constexpr std::size_t kJoinsOfSeed = 4;  // With its own seed, that makes a full view.
 constexpr auto kBootStep = std::chrono::milliseconds(2);
-constexpr auto kBootLagMax = std::chrono::milliseconds(400);
-constexpr auto kBootPause = std::chrono::seconds(1);
+constexpr auto kBootLagMax = std::chrono::milliseconds(1200);
+constexpr auto kBootPause = std::chrono::milliseconds(500);
 constexpr auto kCountWhileBroken = std::chrono::milliseconds(100);
 constexpr auto kCountWhileWhole = std::chrono::milliseconds(1000);
 
@@ -36,8 +39,9 @@ public:
         std::size_t mesh = 0;
         std::size_t rank = 0;  // In its mesh.
     };
+    using Places = std::deque<Place>;  // Of one mesh.
 
-    Worker(InProcessCluster& cluster, std::size_t number, std::deque<Place> places)
+    Worker(InProcessCluster& cluster, std::size_t number, std::vector<Places> places)
         : cluster_(cluster), number_(number), waiting_(std::move(places)), rng_(number), thread_([this] { run(); }) {}
     ~Worker() { thread_.join(); }
     void stop() { loop_.stop(); }
@@ -64,13 +68,19 @@ private:
         std::erase_if(joining_, [&](std::size_t index) { return note_if_joined(members_[index]); });
         const base::TimePoint now = loop_.runtime().now();
         if (now - std::exchange(stepped_at_, now) > kBootLagMax) calm_at_ = now + kBootPause;
-        while (now >= calm_at_ && !waiting_.empty() && joining_.size() < kJoiningMax && error_.empty()) {
-            const auto options = options_for(waiting_.front());
-            if (!options) break;
-            start(waiting_.front(), *options);
-            waiting_.pop_front();
-        }
+        for (std::size_t mesh = 0; mesh < std::min(waiting_.size(), kMeshesAtOnce) && now >= calm_at_; ++mesh)
+            start_some(waiting_[mesh]);
+        std::erase_if(waiting_, [](const Places& places) { return places.empty(); });
         if (error_.empty() && !(waiting_.empty() && joining_.empty())) loop_.after(kBootStep, [this] { boot(); });
+    }
+
+    void start_some(Places& places) {
+        while (!places.empty() && joining_.size() < kJoiningMax && error_.empty()) {
+            const auto options = options_for(places.front());
+            if (!options) break;
+            start(places.front(), *options);
+            places.pop_front();
+        }
     }
 
     bool note_if_joined(const Member& member) {
@@ -88,13 +98,15 @@ private:
         const bool is_gateway = place.rank < kGatewaysOfMesh;
         options.type = is_gateway ? "gateway" : kOtherTypes[(place.rank - kGatewaysOfMesh) % kOtherTypes.size()];
         options.bind = {"127.0.0.1:0"};
+        options.probe_interval = cluster_.probe_interval();
+        options.staleness = std::max(options.staleness, kProbesOfStaleness * options.probe_interval);
         if (place.rank == 0 && place.mesh < kReachableMeshes)
             options.data_dir = cluster_.root_ / options.mesh / "gateway-1";
         const std::scoped_lock lock(cluster_.mutex_);
         const std::vector<std::string>& members = cluster_.tickets_[place.mesh];
         const std::vector<std::string>& gateways = cluster_.gateways_;
-        if (place.rank > 3 * members.size() || (place.mesh > 0 && gateways.empty())) return std::nullopt;
-        if (place.rank > 0) options.seeds = {members[rng_.index(members.size())]};
+        if (place.rank > kJoinsOfSeed * members.size() || (place.mesh > 0 && gateways.empty())) return std::nullopt;
+        if (place.rank > 0) options.seeds = {members[(place.rank - 1) / kJoinsOfSeed]};
         if (is_gateway && place.mesh > 0) options.fabric_seeds = {gateways[rng_.index(gateways.size())]};
         return options;
     }
@@ -118,7 +130,8 @@ private:
             if (core.lateness(loop_.runtime().now())) ++status.overloaded;
         }
         const bool is_whole = waiting_.empty() && status.whole == members_.size();
-        loop_.after(is_whole ? kCountWhileWhole : kCountWhileBroken, [this] { count(); });
+        const auto count_again = kCountWhileBroken * static_cast<std::int64_t>(1 + members_.size() / 1000);
+        loop_.after(is_whole ? kCountWhileWhole : count_again, [this] { count(); });
         const std::scoped_lock lock(cluster_.mutex_);
         cluster_.statuses_[number_] = std::move(status);
     }
@@ -126,7 +139,7 @@ private:
     InProcessCluster& cluster_;
     std::size_t number_;
     Loop loop_;
-    std::deque<Place> waiting_;
+    std::vector<Places> waiting_;
     std::vector<Member> members_;
     std::vector<std::size_t> joining_;  // Indexes of members.
     base::TimePoint stepped_at_ = loop_.runtime().now();
@@ -137,13 +150,17 @@ private:
 };
 
 InProcessCluster::InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops)
-    : plan_(plan), root_(std::move(root)), tickets_(plan.meshes()), statuses_(std::min(loops, plan.nodes)) {
-    std::vector<std::deque<Worker::Place>> places(statuses_.size());
+    : plan_(plan),
+      root_(std::move(root)),
+      probe_interval_(plan.probe_interval(loops)),
+      tickets_(plan.meshes()),
+      statuses_(std::min(loops, plan.nodes)) {
+    std::vector<std::vector<Worker::Places>> places(statuses_.size(), std::vector<Worker::Places>(plan.meshes()));
     const bool keeps_meshes = plan.meshes() >= places.size();
     std::size_t node = 0;
     for (std::size_t mesh = 0; mesh < plan.meshes(); ++mesh)
         for (std::size_t rank = 0; rank < plan.size_of(mesh); ++rank)
-            places[(keeps_meshes ? mesh : node++) % places.size()].push_back({mesh, rank});
+            places[(keeps_meshes ? mesh : node++) % places.size()][mesh].push_back({mesh, rank});
     for (auto& own : places)
         workers_.push_back(std::make_unique<Worker>(*this, workers_.size(), std::move(own)));
 }

@@ -7,8 +7,8 @@
 // 1. A mesh has two gateways; its other nodes are brokers, compute nodes and registries in turn. All answer with an
 //    echo. The first gateway of the first kReachableMeshes has a data directory, so that commands reach it.
 // 2. Where there are as many meshes as loops, each mesh is on one loop, and its digests are held once.
-// 3. A node's seed is a random node of its mesh that has joined. At most twice as many nodes are joining a mesh as
-//    have joined it, and at most kJoiningMax on a loop. None starts while its loop lags.
+// 3. Each node that has joined is the seed of four more. At most kJoiningMax are joining on a loop: with many at a
+//    time, one packet carries several digests. None starts while its loop lags by more than a second.
 // 4. The nodes end without a goodbye.
 
 #include <cstddef>
@@ -34,7 +34,7 @@ struct InProcessStatus {
 class InProcessCluster {
 public:
     static constexpr std::size_t kReachableMeshes = 16;
-    static constexpr std::size_t kJoiningMax = 64;
+    static constexpr std::size_t kJoiningMax = 256;
 
     // Begins the boot. Data directories: <root>/<mesh>/gateway-1.
     InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops);
@@ -44,12 +44,14 @@ public:
     // At most a second old.
     [[nodiscard]] InProcessStatus status() const;
     [[nodiscard]] std::size_t loops() const { return workers_.size(); }
+    [[nodiscard]] std::chrono::seconds probe_interval() const { return probe_interval_; }
 
 private:
     class Worker;
 
     const InProcessPlan plan_;
     const std::filesystem::path root_;
+    const std::chrono::seconds probe_interval_;
     mutable std::mutex mutex_;                       // For the three below.
     std::vector<std::vector<std::string>> tickets_;  // By mesh: of nodes that have joined.
     std::vector<std::string> gateways_;              // The first of each mesh.

@@ -11,8 +11,10 @@ namespace grapevine::apps {
 
 namespace {
 
-constexpr std::uint64_t kBytesOfNode = 1100 * 1024;
-constexpr std::uint64_t kBytesOfEntry = 3500;      // With the gossip that brought it.
+constexpr std::size_t kProbingNodesOfLoop = 500;  // Each second. They take about a fifth of a core.
+constexpr std::size_t kProbeSecondsMax = 10;
+constexpr std::uint64_t kBytesOfNode = 550 * 1024;
+constexpr std::uint64_t kBytesOfEntry = 1500;      // With the gossip that brought it.
 constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
 
 // The number after the first `key` in the file, or at its start if `key` is empty.
@@ -56,6 +58,11 @@ std::size_t InProcessPlan::meshes() const {
 
 std::size_t InProcessPlan::size_of(std::size_t mesh) const {
     return nodes / meshes() + (mesh < nodes % meshes() ? 1 : 0);
+}
+
+std::chrono::seconds InProcessPlan::probe_interval(std::size_t loops) const {
+    const std::size_t seconds = (nodes + loops * kProbingNodesOfLoop - 1) / (loops * kProbingNodesOfLoop);
+    return std::chrono::seconds(std::clamp<std::size_t>(seconds, 1, kProbeSecondsMax));
 }
 
 std::uint64_t InProcessPlan::memory_bytes() const {

@@ -12,6 +12,12 @@ TEST(InProcessPlan, ManyNodesAreDividedIntoMeshesUnlessTheUserChooses) {
     EXPECT_EQ(uneven.size_of(0) + uneven.size_of(1) + uneven.size_of(2), 10U);
 }
 
+TEST(InProcessPlan, NodesProbeLessOftenWhereTheLoopsCouldNotCarryThem) {
+    EXPECT_EQ(InProcessPlan{1000}.probe_interval(2).count(), 1);
+    EXPECT_EQ(InProcessPlan{10'000}.probe_interval(4).count(), 5);
+    EXPECT_EQ(InProcessPlan{100'000}.probe_interval(2).count(), 10);
+}
+
 TEST(InProcessPlan, WhatDoesNotFitIsRefusedWithTheNumberThatDoes) {
     const InProcessPlan plan{1000};
     EXPECT_TRUE(check_room(plan, {1200, plan.memory_bytes()}));

@@ -13,6 +13,7 @@
 #include "apps/grapevine/supervisor/in_process_cluster.hpp"
 #include "base/units.hpp"
 #include "io/control/json.hpp"
+#include "io/loop/trim.hpp"
 #include "io/telemetry/load_sampler.hpp"
 
 namespace grapevine::apps {
@@ -36,6 +37,9 @@ public:
                            [this](int) { stop(options_.duration ? verdict() : cli::Exit::done); });
         if (options_.json) states_.emplace(runtime_, STDOUT_FILENO);
         cluster_.emplace(plan_, options_.cluster.root, usable_cores());
+        if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)
+            say("so that the cores can carry them, these nodes probe their neighbours every " +
+                std::to_string(seconds) + " s, not every second");
         if (options_.duration) runtime_.at(began_ + *options_.duration, {}, [this] { on_time_over(); });
         look();
         runtime_.run();
@@ -149,6 +153,7 @@ private:
 
 int run_in_process(const UpOptions& options) {
     if (const auto fits = check_room(*options.in_process, machine_room()); !fits) return cli::fail_with(fits.error());
+    io::grow_heaps_in_large_steps();
     return UpInProcess(options).run();
 }
 
