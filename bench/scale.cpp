@@ -39,7 +39,7 @@ public:
         if (arguments_.number("--deaths") > 0) kill_one_by_one(mesh);
         if (arguments_.number("--split") > 0) split(mesh);
         if (const std::uint64_t percent = arguments_.number("--kill-percent"); percent > 0) {
-            const double took = seconds(mesh.kill(nodes * percent / 100, kGiveUp));
+            const double took = seconds(mesh.kill((nodes - arguments_.number("--deaths")) * percent / 100, kGiveUp));
             figures_.at_most("mass_failure_known_s", took, percent > 50 ? 20 : 10, "s");
         }
         figures_.add("false_removals", static_cast<double>(mesh.false_removals()), "");

@@ -69,8 +69,8 @@ struct Config {
     Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
     Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
     // Ours: the same while more than `busy_messages` come within this time. Each batch costs a packet on every lazy
-    // link, and announcements do not optimise the tree then.
-    Duration dispatch_timeout_busy = 50ms;
+    // link, so a longer one saves CPU time. It costs redundancy: 3 % more at 50 ms, where 100 nodes all send at once.
+    Duration dispatch_timeout_busy = 5ms;
     std::size_t busy_messages = 3;
     // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
     // hops.

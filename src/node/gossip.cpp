@@ -11,6 +11,7 @@ namespace {
 
 // More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
 constexpr std::size_t kNewcomerFetchesMax = 40;
+constexpr base::Duration kOwnDispatchBusy = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -33,6 +34,8 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
                                                               std::to_string(config_.topics_max) + " topics");
         }
         TopicConfig config = config_.topic;
+        if (topic == config_.mesh_topic || topic == config_.backbone_topic)
+            config.broadcast.dispatch_timeout_busy = kOwnDispatchBusy;
         if (topic == config_.mesh_topic) {
             config.membership.growth = membership::Growth::by_owner;
             config.broadcast.pull.is_allowed = false;

@@ -21,6 +21,7 @@ GossipConfig gossip_config(const Config& config) {
     gossip.topic.membership.source_of = config.source_of;
     if (!config.mesh) return gossip;
     gossip.mesh_topic = Node::topic_of_mesh(config.mesh->mesh);
+    gossip.backbone_topic = fabric::backbone_topic(config.mesh->fabric);
     gossip.topic.membership.shuffle_interval = kProbesPerRandomProbe * config.mesh->probe_interval;
     return gossip;
 }
