@@ -489,33 +489,4 @@ base::Status Node::broadcast(const base::TopicId& topic, base::ByteView content,
     return impl_->handle(now, out, [&] { return impl_->broadcast(topic, content); });
 }
 
-std::vector<base::EndpointId> Node::mesh_neighbors() const {
-    return impl_->mesh_neighbors();
-}
-
-bool Node::is_eager(const base::EndpointId& peer) const {
-    const Topic* topic = impl_->mesh_ ? impl_->gossip_.find(impl_->mesh_->topic) : nullptr;
-    return topic != nullptr && topic->broadcast().link(peer) == broadcast::LinkState::eager;
-}
-
-std::vector<Figure> Node::figures() const {
-    return impl_->figures();
-}
-
-void Node::within(const telemetry::OpenSpan* span) {
-    impl_->tracer_.within(span);
-}
-const telemetry::OpenSpan* Node::joining(const base::EndpointId& peer) const {
-    return impl_->tracer_.joining(peer);
-}
-void Node::describe(telemetry::OpenSpan& span, const base::EndpointId& peer) const {
-    impl_->tracer_.describe(span, peer);
-}
-telemetry::ClockOffsets& Node::clocks() {
-    return impl_->tracer_.clocks();
-}
-const telemetry::Histogram& Node::delivery_hops() const {
-    return impl_->delivery_hops_;
-}
-
 }  // namespace grapevine::node
