@@ -28,3 +28,6 @@ foreach(source IN LISTS sources)
     add_dependencies(benches bench_${stem})
 endforeach()
 add_dependencies(benches programs)
+if(GRAPEVINE_TESTS)
+    set_property(TARGET bench_console_server PROPERTY EXCLUDE_FROM_ALL FALSE)  # For tests/console_pages_test.py.
+endif()

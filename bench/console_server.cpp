@@ -28,6 +28,9 @@ public:
     void act(console::NodeAction, const std::string&, Done done) override { refuse(done); }
     void bootstrap(const std::vector<console::MeshSpec>&, Done done) override { refuse(done); }
     void log(const std::string&, std::uint64_t, Done done) override { refuse(done); }
+    void experiments(Done done) override { refuse(done); }
+    void experiment(const boost::json::object&, Done done) override { refuse(done); }
+    void stop_experiment(Done done) override { refuse(done); }
 
 private:
     static void refuse(const Done& done) { done(base::fail(base::ErrorCode::not_found, "these nodes are simulated")); }

@@ -163,7 +163,9 @@ private:
                 },
                 [this] { attend(); },
                 [this] { flush(); },
-                [this](HttpExchange exchange, std::optional<Version> after) { open_live(exchange, after); },
+                [this](HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
+                    open_live(exchange, after, overlay);
+                },
                 [this] { return metrics(); },
                 [this] { return why_not_ready(); },
                 reply()};
@@ -218,9 +220,9 @@ private:
         if (!flush_) flush_later(kFlushAgain);
     }
 
-    void open_live(HttpExchange exchange, std::optional<Version> after) {
+    void open_live(HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
         Live::Effects effects;
-        live_.on_open(exchange, after, moment(), effects);
+        live_.on_open(exchange, after, overlay, moment(), effects);
         push(effects);
         arm();
     }

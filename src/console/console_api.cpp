@@ -15,7 +15,8 @@ constexpr std::uint64_t kNumberMax = 1ULL << 53U;
 std::vector<HttpRoute> ConsoleApi::routes() {
     using Request = const HttpRequest&;
     return {
-        {"GET", "/api/world", [this](Request) { return world(); }},
+        {"GET", "/api/world", [this](Request request) { return world(request); }},
+        {"GET", "/api/links", [this](Request request) { return links(request); }},
         {"GET", "/api/world/at", [this](Request request) { return world_at(request); }},
         {"GET", "/api/live", [this](Request request) { return live(request); }},
         {"GET", "/api/timeline", [this](Request request) { return timeline(request); }},
@@ -33,21 +34,53 @@ std::vector<HttpRoute> ConsoleApi::routes() {
     };
 }
 
-HttpResponse ConsoleApi::world() {
+HttpResponse ConsoleApi::world(const HttpRequest& request) {
+    const auto links_max = request.number("links_max", kNumberMax, 0, kNumberMax);
+    if (!links_max) return http_error(400, links_max.error().message, "links_max");
     parts_.attend();
-    return json_response(world_json(parts_.world, parts_.facts(), parts_.moment()));
+    const Overlay overlay = parts_.world.links().size() > *links_max ? Overlay::left_out : Overlay::told;
+    const auto fresh = [&] {
+        return json_response(world_json(parts_.world, parts_.facts(), parts_.moment(), overlay));
+    };
+    if (overlay == Overlay::told || !request.accepts_gzip) return fresh();
+    if (!snapshot_ || snapshot_->made + kSnapshotKept < parts_.moment().now)
+        snapshot_ = {parts_.moment().now, compressed(fresh())};
+    return snapshot_->response;
+}
+
+HttpResponse ConsoleApi::links(const HttpRequest& request) {
+    const std::string_view mesh = request.parameter("mesh");
+    const auto node = base::EndpointId::parse(request.parameter("node"));
+    if (mesh.empty() && !node) return http_error(400, "links: either mesh or the id of a node is required", "node");
+    json::array links;
+    std::size_t left_out = 0;
+    parts_.world.links().each([&](const LinkId& id, const LinkRow& row) {
+        if (id.kind != LinkKind::overlay || !(node ? id.a == *node || id.b == *node : row.mesh == mesh)) return;
+        if (links.size() < kLinksMax)
+            links.emplace_back(link_json(id, row));
+        else
+            ++left_out;
+    });
+    return json_response(json::object{{"links", std::move(links)}, {"left_out", left_out}});
 }
 
 HttpResponse ConsoleApi::world_at(const HttpRequest& request) {
     const auto unix_ms = request.number("unix_ms", 0, 1, kNumberMax);
     if (!unix_ms || *unix_ms == 0)
         return http_error(400, unix_ms ? "unix_ms: is required" : unix_ms.error().message, "unix_ms");
-    const auto past = parts_.world.at(*unix_ms);
+    const auto links_max = request.number("links_max", kNumberMax, 0, kNumberMax);
+    if (!links_max) return http_error(400, links_max.error().message, "links_max");
+    auto past = parts_.world.at(*unix_ms);
     if (!past) {
         return http_error(404,
                           "unix_ms: the world is kept from " + std::to_string(parts_.world.past_since_unix_ms()) +
                               " on, an hour at most",
                           "unix_ms");
+    }
+    if (past->links.size() > *links_max) {
+        std::erase_if(past->links, [mesh = request.parameter("mesh")](const auto& link) {
+            return link.first.kind == LinkKind::overlay && link.second.mesh != mesh;
+        });
     }
     return json_response(past_json(*past, *unix_ms));
 }
@@ -62,9 +95,12 @@ HttpResponse ConsoleApi::live(const HttpRequest& request) {
         if (!version) return http_error(400, version.error().message, "after");
         after = *version;
     }
+    const auto wanted = request.number("overlay", 1, 0, 1);
+    if (!wanted) return http_error(400, wanted.error().message, "overlay");
+    const Overlay overlay = *wanted != 0 ? Overlay::told : Overlay::left_out;
     HttpResponse out;
     out.content_type = "text/event-stream";
-    out.stream = [this, after](HttpExchange exchange) { parts_.open_live(exchange, after); };
+    out.stream = [this, after, overlay](HttpExchange exchange) { parts_.open_live(exchange, after, overlay); };
     return out;
 }
 
@@ -97,7 +133,7 @@ HttpResponse ConsoleApi::node(const HttpRequest& request) {
     const std::size_t slash = request.rest.find('/');
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));
     if (!id) return http_error(400, id.error().message, "id");
-    if (slash == std::string::npos) return node_row(*id);
+    if (slash == std::string::npos) return node_row(*id, request);
     return request.rest.substr(slash) == "/log" ? node_log(*id, request) : http_error(404, "no such path");
 }
 
@@ -119,18 +155,21 @@ std::optional<std::filesystem::path> ConsoleApi::witness_of(const base::Endpoint
     return found;
 }
 
-HttpResponse ConsoleApi::node_row(const base::EndpointId& id) {
+HttpResponse ConsoleApi::node_row(const base::EndpointId& id, const HttpRequest& request) {
     const NodeRow* row = parts_.world.nodes().find(id);
     if (row == nullptr) return http_error(404, "node " + id.hex() + ": is not known here", "id");
     json::object out = node_json(id, *row, parts_.moment());
-    for (const char* member : {"status", "why", "ledger"})
+    for (const char* member : {"status", "why", "ledger", "network"})
         out[member] = nullptr;
     std::vector<NodeAsker::Question> questions;
+    const auto by = base::EndpointId::parse(request.parameter("by"));
+    if (!by && !request.parameter("by").empty()) return http_error(400, by.error().message, "by");
     if (const auto own = parts_.data_dir(id)) {
+        questions.push_back({"network", R"({"op":"network"})", *own});
         questions.push_back({"status", R"({"op":"status"})", *own});
         questions.push_back({"ledger", R"({"op":"ledger"})", *own});
     }
-    if (const auto witness = witness_of(id, *row))
+    if (const auto witness = by ? parts_.data_dir(*by) : witness_of(id, *row))
         questions.push_back({"why", R"({"op":"why","name":")" + id.hex() + R"("})", *witness});
     if (questions.empty()) return json_response(out);
     HttpResponse response;

@@ -22,6 +22,10 @@ class ConsoleApi {
 public:
     static constexpr std::size_t kEventsMax = 1000;
     static constexpr std::size_t kLogLinesMax = 1000;
+    static constexpr std::size_t kLinksMax = 16'384;  // Of one mesh or node; more are counted as left out.
+    // Browsers that ask for a world without its overlay within so long get the same one, and go on from its version.
+    // After a restart, all of them ask at once.
+    static constexpr base::Duration kSnapshotKept = std::chrono::milliseconds(500);
 
     // What it asks; all of it outlives this, and this the routes.
     struct Parts {
@@ -34,7 +38,7 @@ public:
         std::function<std::optional<std::filesystem::path>(const base::EndpointId&)> data_dir;
         std::function<void()> attend;          // Somebody looks.
         std::function<void()> flush_timeline;  // So that the store has all of it.
-        std::function<void(HttpExchange, std::optional<Version>)> open_live;
+        std::function<void(HttpExchange, std::optional<Version>, Overlay)> open_live;
         std::function<std::string()> metrics;        // OpenMetrics.
         std::function<std::string()> why_not_ready;  // Empty if it is.
         Reply reply;
@@ -47,19 +51,26 @@ public:
     std::vector<HttpRoute> routes();
 
 private:
-    HttpResponse world();
+    HttpResponse world(const HttpRequest& request);
+    HttpResponse links(const HttpRequest& request);
     HttpResponse world_at(const HttpRequest& request);
     HttpResponse live(const HttpRequest& request);
     HttpResponse timeline(const HttpRequest& request);
     HttpResponse messages(const HttpRequest& request);
     HttpResponse node(const HttpRequest& request);
-    HttpResponse node_row(const base::EndpointId& id);
+    HttpResponse node_row(const base::EndpointId& id, const HttpRequest& request);
     [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
     HttpResponse node_log(const base::EndpointId& id, const HttpRequest& request);
     HttpResponse experiments();
     HttpResponse ready();
 
+    struct Snapshot {
+        base::TimePoint made;
+        HttpResponse response;
+    };
+
     Parts parts_;
+    std::optional<Snapshot> snapshot_;
 };
 
 // The schema of the API, as it is built in.

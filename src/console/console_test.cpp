@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "console/collector/open_metrics_testing.hpp"
+#include "console/http/gunzip.hpp"
 #include "console/http/plain_client_testing.hpp"
 #include "console/schema_testing.hpp"
 #include "console/world/world_testing.hpp"
@@ -134,6 +135,27 @@ protected:
     std::optional<SimulatedFabric> fabric_;
     std::string host_;
 };
+
+TEST_F(ConsoleTest, OfALargeFabricTheOverlayIsToldMeshByMesh) {
+    fill(200, 2);
+    run([&] {
+        Client client(address());
+        const auto links = [&](const std::string& path, const char* schema) {
+            return checked(client, get(path), "200", schema).at("links").as_array().size();
+        };
+        EXPECT_EQ(links("/api/world?links_max=600", "World"), 600U);
+        EXPECT_EQ(links("/api/world?links_max=599", "World"), 0U);
+        EXPECT_EQ(links("/api/links?mesh=mesh2", "Links"), 300U);
+        EXPECT_EQ(links("/api/links?node=" + id_of(7).hex(), "Links"), 6U);
+        EXPECT_EQ(links("/api/world/at?unix_ms=9007199254740992&links_max=0&mesh=mesh1", "PastWorld"), 300U);
+        checked(client, get("/api/links"), "400", "Error");
+        std::string request = get("/api/world?links_max=0");
+        const std::string packed = client.ask(request.insert(request.size() - 2, "Accept-Encoding: br, gzip\r\n"));
+        const auto plain = gunzip(packed.substr(packed.find("\r\n\r\n") + 4), 1U << 20U);
+        ASSERT_TRUE(plain);
+        EXPECT_TRUE(json::parse(*plain).at("overlay_left_out").as_bool());
+    });
+}
 
 TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
     fill(40, 2);

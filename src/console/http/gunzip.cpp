@@ -56,9 +56,8 @@ base::Result<std::string> gunzip(std::string_view packed, std::size_t bytes_max)
 
 std::string gzip(std::string_view plain) {
     z_stream stream{};
-    GRAPEVINE_ASSERT(
-        ::deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzipOnly, 8, Z_DEFAULT_STRATEGY) == Z_OK,
-        "zlib has memory to begin");
+    GRAPEVINE_ASSERT(::deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipOnly, 8, Z_DEFAULT_STRATEGY) == Z_OK,
+                     "zlib has memory to begin");
     std::string out(::deflateBound(&stream, static_cast<uLong>(plain.size())), '\0');
     stream.next_in = input(plain);
     stream.avail_in = static_cast<uInt>(plain.size());
@@ -66,6 +65,7 @@ std::string gzip(std::string_view plain) {
     stream.avail_out = static_cast<uInt>(out.size());
     GRAPEVINE_ASSERT(::deflate(&stream, Z_FINISH) == Z_STREAM_END, "deflateBound() is enough");
     out.resize(stream.total_out);
+    out.shrink_to_fit();
     ::deflateEnd(&stream);
     return out;
 }

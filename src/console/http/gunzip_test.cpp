@@ -12,7 +12,7 @@ TEST(Gunzip, GivesBackWhatWasPacked) {
 
 TEST(Gunzip, StopsAtItsLimit) {
     const std::string bomb = gzip(std::string(64U << 20U, '\0'));
-    EXPECT_LT(bomb.size(), 80'000U);
+    EXPECT_LT(bomb.size(), 320'000U);
     const auto inflated = gunzip(bomb, 1U << 20U);
     ASSERT_FALSE(inflated);
     EXPECT_EQ(inflated.error().code, base::ErrorCode::exhausted);

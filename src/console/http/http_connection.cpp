@@ -157,7 +157,9 @@ void Connection::serve() {
     // In a turn of the loop: what takes long there is noticed.
     auto asked = std::make_shared<HttpRequest>(std::move(*parsed));
     server_->runtime_.post([self = shared_from_this(), asked, keep_alive] {
-        self->server_->closed_ ? self->close() : self->respond(self->server_->answer(*asked), keep_alive);
+        if (self->server_->closed_) return self->close();
+        HttpResponse response = self->server_->answer(*asked);
+        self->respond(asked->accepts_gzip ? compressed(std::move(response)) : std::move(response), keep_alive);
     });
 }
 
@@ -176,6 +178,8 @@ base::Result<HttpRequest> Connection::head() {
     out.authorization = message[http::field::authorization];
     out.cookie = message[http::field::cookie];
     out.last_event_id = message["Last-Event-ID"];
+    for (const auto& [coding, weights] : http::ext_list(message[http::field::accept_encoding]))
+        out.accepts_gzip |= beast::iequals(coding, "gzip") && weights.begin() == weights.end();  // A weight may be 0.
     error_code error;
     const Tcp::endpoint peer = stream_.socket().remote_endpoint(error);
     out.peer = error ? std::string{} : io::from_native(*peer.data()).value_or(base::SocketAddr{}).text();

@@ -9,6 +9,7 @@
 #include "base/encoding.hpp"
 #include "base/socket_addr.hpp"
 #include "base/utf8.hpp"
+#include "console/http/gunzip.hpp"
 #include "io/control/control_request.hpp"
 #include "io/http/text.hpp"
 
@@ -87,6 +88,17 @@ HttpResponse http_error(unsigned status, std::string_view message, std::string_v
     boost::json::object error{{"code", reason_code(status)}, {"message", base::repaired_utf8(message)}};
     if (!field.empty()) error["field"] = base::repaired_utf8(field);
     return json_response(boost::json::object{{"error", std::move(error)}}, status);
+}
+
+HttpResponse compressed(HttpResponse response) {
+    constexpr std::size_t kWorthIt = 32U * 1024U;
+    const bool is_encoded = std::any_of(response.headers.begin(), response.headers.end(),
+                                        [](const auto& header) { return header.first == "Content-Encoding"; });
+    if (is_encoded || response.body.size() < kWorthIt) return response;
+    response.body = gzip(response.body);
+    response.headers.emplace_back("Content-Encoding", "gzip");
+    response.headers.emplace_back("Vary", "Accept-Encoding");
+    return response;
 }
 
 HttpResponse error_response(const base::Error& error) {

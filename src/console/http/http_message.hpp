@@ -29,6 +29,7 @@ struct HttpRequest {
     std::string cookie{};
     std::string last_event_id{};
     std::string peer{};  // Address and port of the client.
+    bool accepts_gzip = false;
 
     // The value of a parameter of the query, or empty.
     [[nodiscard]] std::string_view parameter(std::string_view name) const;
@@ -59,6 +60,8 @@ HttpResponse json_response(const boost::json::value& body, unsigned status = 200
 HttpResponse http_error(unsigned status, std::string_view message, std::string_view field = {});
 // The same with the status and the code that the error has by itself.
 HttpResponse error_response(const base::Error& error);
+// With its body in gzip, unless that is short or has an encoding already. For clients that accept it.
+HttpResponse compressed(HttpResponse response);
 
 // A decimal number within [low, high]. The error names `name` and the bounds.
 base::Result<std::uint64_t> parse_number(std::string_view name, std::string_view text, std::uint64_t low,

@@ -47,7 +47,7 @@ struct HttpLimits {
     base::Duration handshake_time = std::chrono::seconds(10);
     std::size_t handshakes_max = 16;
     std::size_t streams_max = 24;
-    std::size_t stream_backlog_max = 256U * 1024U;  // Of one stream; the kernel holds some 64 KiB beside.
+    std::size_t stream_backlog_max = 2U * 1024U * 1024U;  // Of one stream; the kernel holds some 64 KiB beside.
 };
 
 // What a server does with every request.

@@ -18,17 +18,22 @@ std::string event_text(std::string_view event, Version id, const json::value& da
 
 }  // namespace
 
-void Live::on_open(HttpExchange browser, std::optional<Version> after, const Moment& at, Effects& out) {
-    // Whoever is here already gets what is due, so that all have the same from now on.
-    if (!browsers_.empty()) {
-        if (const std::string text = news(at); !text.empty())
-            for (const HttpExchange& other : browsers_)
-                out.push_back({other, text});
-    }
-    remember(at);
+void Live::on_open(HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
+                   Effects& out) {
+    tell(true, "", at, out);  // Whoever is here already gets what is due, so that all have the same from now on.
     beat_at_ = browsers_.empty() ? at.now + kAlive : beat_at_;
-    browsers_.insert(browser);
-    out.push_back({browser, "retry: 1000\n\n" + catch_up(after, at)});
+    browsers_[browser] = overlay;
+    out.push_back({browser, "retry: 1000\n\n" + catch_up(after, overlay, at)});
+}
+
+void Live::tell(bool with_news, const std::string& more, const Moment& at, Effects& out) {
+    std::map<Overlay, std::string> texts;
+    for (const auto& [browser, overlay] : browsers_) {
+        const auto [text, is_new] = texts.try_emplace(overlay);
+        if (is_new) text->second = (with_news ? news(overlay, at) : "") + more;
+        if (!text->second.empty()) out.push_back({browser, text->second});
+    }
+    if (with_news) remember(at);
 }
 
 void Live::remember(const Moment& at) {
@@ -40,15 +45,15 @@ void Live::remember(const Moment& at) {
     due_.reset();
 }
 
-std::string Live::delta(Version since, const Moment& at) const {
-    json::object data = delta_json(world_, since, at);
+std::string Live::delta(Version since, Overlay overlay, const Moment& at) const {
+    json::object data = delta_json(world_, since, at, overlay);
     data["supervisor"] = supervisor_json(facts_());
     return event_text("delta", world_.version(), data);
 }
 
-std::string Live::catch_up(std::optional<Version> after, const Moment& at) {
+std::string Live::catch_up(std::optional<Version> after, Overlay overlay, const Moment& at) {
     if (after && world_.reaches(*after)) {
-        std::string text = delta(*after, at);
+        std::string text = delta(*after, overlay, at);
         if (text.size() <= kDeltaMax) return text;
     }
     ++counters_.resets;
@@ -61,11 +66,11 @@ void Live::on_change(const Moment& at) {
     if (changed && !due_ && !browsers_.empty()) due_ = std::max(at.now, last_ + kEvery);
 }
 
-std::string Live::news(const Moment& at) {
+std::string Live::news(Overlay overlay, const Moment& at) {
     std::string out;
     const Version version = world_.version();
     if (version != sent_) {
-        std::string text = world_.reaches(sent_) ? delta(sent_, at) : "";
+        std::string text = world_.reaches(sent_) ? delta(sent_, overlay, at) : "";
         if (text.empty() || text.size() > kDeltaMax) {
             ++counters_.resets;
             text = event_text("reset", version, json::object{{"version", version}});
@@ -88,18 +93,13 @@ void Live::on_deadline(const Moment& at, Effects& out) {
         due_.reset();
         return;
     }
-    std::string text;
-    if (due_ && *due_ <= at.now) {
-        text = news(at);
-        remember(at);
-    }
+    const bool is_due = due_ && *due_ <= at.now;
+    std::string beat;
     if (beat_at_ <= at.now) {
         beat_at_ = at.now + kAlive;
-        text += event_text("beat", sent_, json::object{{"now_unix_ms", at.wall.unix_ms}});
+        beat = event_text("beat", is_due ? world_.version() : sent_, json::object{{"now_unix_ms", at.wall.unix_ms}});
     }
-    if (text.empty()) return;
-    for (const HttpExchange& browser : browsers_)
-        out.push_back({browser, text});
+    tell(is_due, beat, at, out);
 }
 
 std::optional<base::TimePoint> Live::next_deadline() const {

@@ -30,9 +30,9 @@ protected:
         if (const auto due = live_.next_deadline(); due && *due <= at_.now) live_.on_deadline(at_, out);
         return out;
     }
-    Live::Effects open(HttpExchange browser, std::optional<Version> after) {
+    Live::Effects open(HttpExchange browser, std::optional<Version> after, Overlay overlay = Overlay::told) {
         Live::Effects out;
-        live_.on_open(browser, after, at_, out);
+        live_.on_open(browser, after, overlay, at_, out);
         return out;
     }
     // The data of the first event of a kind.
@@ -85,6 +85,22 @@ TEST_F(LiveTest, GathersABurstAndTellsAllTheSame) {
     EXPECT_EQ(pass(Live::kEvery * 2).size(), 1U);
 }
 
+TEST_F(LiveTest, LeavesOutTheOverlayForThoseWhoDoNotWantIt) {
+    grow(2);
+    open(kOne, world_.version());
+    open(kTwo, world_.version(), Overlay::left_out);
+    for (const char* list : {"links", "links_gone"}) {
+        const bool comes = list == std::string("links");
+        world_.on_neighbors(id_of(1), comes ? std::vector<NeighborFact>{{id_of(2)}} : std::vector<NeighborFact>{}, at_);
+        live_.on_change(at_);
+        const auto told = pass(Live::kEvery);
+        ASSERT_EQ(told.size(), 2U);
+        EXPECT_EQ(data(told[0].text, "delta").at(list).as_array().size(), 1U);
+        EXPECT_EQ(data(told[1].text, "delta").at(list).as_array().size(), 0U);
+        EXPECT_EQ(data(told[1].text, "delta").at("nodes").as_array().size(), 1U);
+    }
+}
+
 TEST_F(LiveTest, SaysNowAndThenThatItIsThere) {
     open(kOne, {});
     const auto told = pass(Live::kAlive);
@@ -96,7 +112,7 @@ TEST_F(LiveTest, SaysNowAndThenThatItIsThere) {
 
 TEST_F(LiveTest, ADeltaThatIsTooLargeIsAReset) {
     open(kOne, {});
-    grow(2000);
+    grow(6000);
     const auto told = pass(Live::kEvery);
     ASSERT_EQ(told.size(), 1U);
     EXPECT_TRUE(data(told[0].text, "delta").is_null());

@@ -1,7 +1,8 @@
 #pragma once
 
 // Several questions to control sockets of nodes that run here, answered together: a node's page asks the node for its
-// `status` and `ledger`, and another one `why` it is as it is. What is not answered within kDeadline is null.
+// `status`, `ledger` and `network`, and another one `why` it is as it is. What is not answered within kDeadline is
+// null.
 //
 // At most kAsksMax such lists at a time, kQuestionsMax things each; beyond, the answer is busy.
 

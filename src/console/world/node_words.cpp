@@ -83,6 +83,14 @@ base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint 
     return row;
 }
 
+std::optional<LinkPath> path_of(const json::object& neighbor) {
+    constexpr std::string_view kRelay = "relay ";
+    const std::string remote = io::string_member(neighbor, "remote").value_or("");
+    if (remote.empty()) return std::nullopt;
+    return LinkPath{remote.starts_with(kRelay) ? base::printable(remote.substr(kRelay.size()), kIssueTextMax) : "",
+                    std::min(number(neighbor, "rtt_us"), kAgeMsMax)};
+}
+
 using Kind = MeshEvent::Kind;
 constexpr std::array<std::pair<std::string_view, Kind>, 13> kKinds{{{"joined", Kind::joined},
                                                                     {"left", Kind::left},
@@ -140,7 +148,7 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) 
                             : base::Result<base::EndpointId>(base::invalid("status: a neighbour is no object"));
         if (!id) return tl::unexpected(id.error());
         const json::value* eager = row->if_contains("eager");
-        out.push_back({*id, eager != nullptr && eager->is_bool() && eager->get_bool()});
+        out.push_back({*id, eager != nullptr && eager->is_bool() && eager->get_bool(), path_of(*row)});
     }
     return out;
 }

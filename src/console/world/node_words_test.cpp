@@ -64,6 +64,9 @@ TEST(NodeWords, Neighbors) {
     ASSERT_EQ(found->size(), 2U);
     EXPECT_TRUE((*found)[0].eager);
     EXPECT_FALSE((*found)[1].eager);
+    const auto relayed =
+        decode_neighbors(R"({"neighbors":[{"remote":"relay http://r/","rtt_us":7,"id":")" + id_of(1).hex() + R"("}]})");
+    EXPECT_EQ(relayed->at(0).path, (LinkPath{"http://r/", 7}));
     EXPECT_FALSE(decode_neighbors(R"({"ok":true})"));
     EXPECT_FALSE(decode_neighbors(R"({"neighbors":[1]})"));
 }

@@ -119,7 +119,7 @@ void World::on_directory(base::EndpointId viewer, std::span<const DirectoryRow> 
     }
     for (const DirectoryRow& row : rows) {
         if (!view.members.contains(row.id)) {
-            counters_.nodes_refused += row.digest.mesh == view.mesh ? 1U : 0U;
+            if (row.digest.mesh == view.mesh) refuse_node(at);
             continue;
         }
         if (!before.contains(row.id)) infos_[row.id].word = Word::none;
@@ -139,7 +139,7 @@ void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Momen
     const auto [member, added] = members.insert_or_assign(row.id, row.suspected_by);
     if (added && members.size() > kNodesMax) {
         members.erase(member);
-        ++counters_.nodes_refused;
+        refuse_node(at);
         return;
     }
     if (added) {
@@ -154,7 +154,7 @@ void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Momen
 void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
     const NodeRow* known = nodes_.find(row.id);
     if (known == nullptr && nodes_.size() >= kNodesMax) {
-        ++counters_.nodes_refused;
+        refuse_node(at);
         infos_.erase(row.id);
         return;
     }
@@ -183,7 +183,7 @@ void World::remember_load(const DirectoryRow& row, const Moment& at) {
                                                 std::chrono::milliseconds(1));
     std::deque<LoadPoint>& loads = infos_[row.id].loads;
     loads.push_back({at.wall.unix_ms - std::min(age, at.wall.unix_ms), digest.load.cpu_millicores,
-                     digest.load.memory_kib, digest.messages_sent + digest.messages_received});
+                     digest.load.memory_kib, digest.messages_sent + digest.messages_received, digest.messages_sent});
     if (loads.size() > kLoadsMax) loads.pop_front();
 }
 
@@ -259,6 +259,13 @@ void World::put(const Id& id, NodeRow row, const Moment& at) {
     count_mesh(known, &row, at);
     judge(id, &row, at);
     nodes_.change(id, next()) = std::move(row);
+}
+
+void World::refuse_node(const Moment& at) {
+    ++counters_.nodes_refused;
+    set_alert("too_many_nodes", "console", Severity::unknown,
+              "the fabric has more than " + std::to_string(kNodesMax) + " nodes, and this console shows only so many",
+              at);
 }
 
 void World::drop_node(const Id& id, const Moment& at) {
@@ -396,6 +403,7 @@ void World::tidy(const Moment& at) {
     }
     for (const std::string& mesh : meshes)
         if (const MeshRow* row = meshes_.find(mesh); row != nullptr && !row->known) refresh_mesh(mesh, at);
+    if (nodes_.size() < kNodesMax) clear_alert("too_many_nodes", "console");
     for (const Id& id : unshown)
         infos_.erase(id);
     settle_links(at);

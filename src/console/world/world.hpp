@@ -10,10 +10,10 @@
 //  2. A mesh of which no directory is known is unknown, and so is every node of it that was not dead or gone before.
 //  3. A link is what its ends say: a node that can be asked by its own table of neighbours, any other by its digest,
 //     one whose process ended nothing. It is drawn while both ends are drawn, and said_by tells who says it. Eagerness
-//     is known if both can be asked.
+//     is known if both can be asked, the path if one can. A link is relayed if either end says so.
 //  4. Alerts are derived and go with their cause. An end that an operator asked for is no more than information.
 //     Directories of one mesh that disagree for kSplitAfter are a split: shorter ones are changes under way.
-//  5. Everything is bounded: nodes (kNodesMax; more are ignored and counted), links by neighbours a node
+//  5. Everything is bounded: nodes (kNodesMax; more are left out, and an alert says so), links by neighbours a node
 //     (kNeighborsMax), flows between meshes (kFlowsMax), samples (kSamplesMax, kSampleRate). A row of one that is gone
 //     goes after kGoneShown, of one of which nothing is known after kUnknownShown.
 //  6. The timeline says once a life that a node joined, when its first digest comes: newcomers tell of everybody whom
@@ -131,7 +131,7 @@ private:
         Seat seat = Seat::here;
         bool known = false;
         std::map<Id, std::vector<Id>> members;  // With their accusers.
-        std::optional<std::map<Id, bool>> neighbors;
+        std::optional<std::map<Id, NeighborFact>> neighbors;
         std::set<std::pair<std::string, std::string>> issues;  // Its alerts: kind and subject.
     };
     struct Info {
@@ -150,7 +150,7 @@ private:
         base::TimePoint since{};
     };
     struct Flow {
-        std::array<std::uint32_t, 6> steps{};
+        std::array<std::uint32_t, 6> from_a{}, from_b{};  // Messages in each kFlowStep, the newest last.
     };
 
     Version next() { return version_ = version_ + 1; }
@@ -162,6 +162,7 @@ private:
     void refresh(const Id& id, const Moment& at);
     void put(const Id& id, NodeRow row, const Moment& at);
     void drop_node(const Id& id, const Moment& at);
+    void refuse_node(const Moment& at);
     [[nodiscard]] NodeState state_of(const Id& id, const std::string& mesh, const Info& info,
                                      std::vector<Id>& accusers) const;
     [[nodiscard]] bool mesh_known(const std::string& mesh) const;
@@ -181,6 +182,8 @@ private:
     [[nodiscard]] bool drawn(const Id& id) const;
     [[nodiscard]] bool says(const Id& id, const Id& other) const;
     [[nodiscard]] Eager eager_of(const LinkId& link) const;
+    [[nodiscard]] std::optional<LinkPath> path_of(const LinkId& link) const;
+    void tell_path(const LinkId& link, const LinkRow& row, const Moment& at);
     void put_link(const LinkId& id, const std::optional<LinkRow>& row, const Moment& at);
     void count_flow(const Id& from, const Id& to, const Moment& at);
     void step_flows(const Moment& at);

@@ -2,6 +2,7 @@
 
 // What fills the world. The feed calls it with what real nodes say, tests with what simulated ones would.
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,6 +21,8 @@ struct DirectoryRow {
 struct NeighborFact {
     base::EndpointId id;
     bool eager = false;
+    std::optional<LinkPath> path{};
+    friend bool operator==(const NeighborFact&, const NeighborFact&) = default;
 };
 
 // Something that is wrong with a node, by its own word (docs/health.md).

@@ -98,8 +98,9 @@ json::array gone(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
 }  // namespace
 
 json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at) {
+    constexpr std::size_t kMembers = 24;
     const Digest& digest = row.digest;
-    json::object out;
+    json::object out(kMembers);
     out["id"] = id.hex();
     out["name"] = text(digest.name);
     out["mesh"] = text(digest.mesh);
@@ -134,6 +135,11 @@ json::object link_json(const LinkId& id, const LinkRow& row) {
     out["said_by"] = name(row.said_by);
     out["eager"] = name(row.eager);
     out["rate"] = row.rate;
+    if (id.kind == LinkKind::delivery) out["rate_from_a"] = row.rate_from_a;
+    if (row.path) {
+        out["rtt_us"] = row.path->rtt_us;
+        if (!row.path->relay.empty()) out["relay"] = text(row.path->relay);
+    }
     return out;
 }
 
@@ -162,8 +168,9 @@ json::object supervisor_json(const ConsoleFacts& facts) {
             {"why_not", facts.why_not.empty() ? json::value(nullptr) : json::value(text(facts.why_not))}};
 }
 
-json::object world_json(const World& world, const ConsoleFacts& facts, const Moment& at) {
-    json::object out = delta_json(world, 0, at);
+json::object world_json(const World& world, const ConsoleFacts& facts, const Moment& at, Overlay overlay) {
+    json::object out = delta_json(world, 0, at, overlay);
+    out["overlay_left_out"] = overlay == Overlay::left_out;
     for (const char* name : {"nodes_gone", "links_gone", "meshes_gone", "alerts_gone", "sources_gone"})
         out.erase(name);
     out["now_unix_ms"] = at.wall.unix_ms;
@@ -176,15 +183,23 @@ json::object world_json(const World& world, const ConsoleFacts& facts, const Mom
     return out;
 }
 
-json::object delta_json(const World& world, Version since, const Moment& at) {
+json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay) {
     const auto named = [](const std::string& key) { return text(key); };
     json::object out;
     out["version"] = world.version();
     out["nodes"] =
         changed(world.nodes(), since, [&](const auto& id, const auto& row) { return node_json(id, row, at); });
     out["nodes_gone"] = gone(world.nodes(), since, [](const auto& id) { return id.hex(); });
-    out["links"] = changed(world.links(), since, [](const auto& id, const auto& row) { return link_json(id, row); });
-    out["links_gone"] = gone(world.links(), since, [](const LinkId& id) {
+    const auto is_told = [&](const LinkId& id) { return overlay == Overlay::told || id.kind != LinkKind::overlay; };
+    json::array& links = out["links"].emplace_array();
+    world.links().changed_since(since, [&](const LinkId& id, const LinkRow& row) {
+        if (is_told(id)) links.emplace_back(link_json(id, row));
+    });
+    std::set<LinkId> links_gone;
+    world.links().gone_since(since, [&](const LinkId& id) {
+        if (is_told(id)) links_gone.insert(id);
+    });
+    out["links_gone"] = io::array_of(links_gone, [](const LinkId& id) {
         json::object link;
         add_link_id(link, id);
         return link;
@@ -213,8 +228,11 @@ json::object past_json(const PastWorld& past, std::uint64_t unix_ms) {
         nodes.emplace_back(std::move(out));
     }
     json::array links;
-    for (const auto& [id, row] : past.links)
-        links.emplace_back(link_json(id, row));
+    for (const auto& [id, row] : past.links) {
+        json::object link = link_json(id, row);
+        link.erase("rtt_us");  // It would be that of another moment.
+        links.emplace_back(std::move(link));
+    }
     return {{"unix_ms", unix_ms}, {"nodes", std::move(nodes)}, {"links", std::move(links)}};
 }
 
@@ -226,7 +244,8 @@ json::object history_json(const World& world) {
         json::array points;
         for (std::size_t i = loads.size() - std::min(loads.size(), each); i < loads.size(); ++i) {
             const LoadPoint& load = loads[i];
-            points.emplace_back(json::array{load.unix_ms, load.cpu_millicores, load.memory_kib, load.messages});
+            points.emplace_back(
+                json::array{load.unix_ms, load.cpu_millicores, load.memory_kib, load.messages, load.sent});
         }
         nodes.emplace_back(json::object{{"id", id.hex()}, {"points", std::move(points)}});
     });

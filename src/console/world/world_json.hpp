@@ -25,14 +25,18 @@ struct ConsoleFacts {
     std::string jaeger{};
 };
 
+// A large fabric has three links a node, and nobody looks at all of them. Links between meshes are always told.
+enum class Overlay : std::uint8_t { told, left_out };
+
 boost::json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at);
 boost::json::object link_json(const LinkId& id, const LinkRow& row);
 boost::json::object event_json(const TimelineEvent& event);
 boost::json::object sample_json(const MessageSample& sample);
 
-boost::json::object world_json(const World& world, const ConsoleFacts& facts, const Moment& at);
+boost::json::object world_json(const World& world, const ConsoleFacts& facts, const Moment& at,
+                               Overlay overlay = Overlay::told);
 // What changed after `since`, which the world reaches.
-boost::json::object delta_json(const World& world, Version since, const Moment& at);
+boost::json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay = Overlay::told);
 boost::json::object supervisor_json(const ConsoleFacts& facts);
 boost::json::object past_json(const PastWorld& past, std::uint64_t unix_ms);
 // What each node said of its load lately, at most kHistoryPointsMax points in all, the newest.

@@ -14,6 +14,21 @@ LinkId link_of(const base::EndpointId& one, const base::EndpointId& other, LinkK
     return one < other ? LinkId{one, other, kind} : LinkId{other, one, kind};
 }
 
+// Rates and round trips change all the time, so the past does not keep them.
+LinkRow without_figures(LinkRow row) {
+    row.rate = row.rate_from_a = 0;
+    if (row.path) row.path->rtt_us = 0;
+    return row;
+}
+
+// The rate of the last minute; then the oldest step makes room.
+double step(std::array<std::uint32_t, 6>& steps) {
+    const double count = std::accumulate(steps.begin(), steps.end(), 0.0);
+    std::rotate(steps.begin(), steps.begin() + 1, steps.end());
+    steps.back() = 0;
+    return count / kFlowSeconds;
+}
+
 }  // namespace
 
 bool World::drawn(const Id& id) const {
@@ -35,7 +50,7 @@ void World::relink(const Id& id, const Moment& at) {
     std::vector<Id> says_now;
     const auto view = views_.find(id);
     if (view != views_.end() && view->second.neighbors)
-        for (const auto& [other, eager] : *view->second.neighbors)
+        for (const auto& [other, fact] : *view->second.neighbors)
             says_now.push_back(other);
     else if (row->digest.sequence > infos_[id].ended_with)
         says_now = row->digest.neighbors;
@@ -75,6 +90,9 @@ void World::update_link(const Id& one, const Id& other, const Moment& at) {
     row.mesh = nodes_.find(id.a)->digest.mesh;
     row.said_by = a && b ? Ends::both : a ? Ends::a : Ends::b;
     row.eager = eager_of(id);
+    row.path = path_of(id);
+    const LinkRow* known = links_.find(id);
+    if (known != nullptr && known->path && row.path && known->path->relay != row.path->relay) tell_path(id, row, at);
     put_link(id, row, at);
 }
 
@@ -82,13 +100,34 @@ Eager World::eager_of(const LinkId& link) const {
     const auto a = views_.find(link.a);
     const auto b = views_.find(link.b);
     if (a == views_.end() || b == views_.end() || !a->second.neighbors || !b->second.neighbors) return Eager::unknown;
-    const auto eager = [](const std::map<Id, bool>& neighbors, const Id& id) {
+    const auto eager = [](const std::map<Id, NeighborFact>& neighbors, const Id& id) {
         const auto it = neighbors.find(id);
-        return it != neighbors.end() && it->second;
+        return it != neighbors.end() && it->second.eager;
     };
     const bool of_a = eager(*a->second.neighbors, link.b);
     const bool of_b = eager(*b->second.neighbors, link.a);
     return of_a && of_b ? Eager::both : of_a ? Eager::a : of_b ? Eager::b : Eager::neither;
+}
+
+// Of two that agree in the way, the longer round trip: a fault may delay one direction's answers only.
+std::optional<LinkPath> World::path_of(const LinkId& link) const {
+    const auto rank = [](const LinkPath& path) { return std::pair(!path.relay.empty(), path.rtt_us); };
+    std::optional<LinkPath> out;
+    for (const auto& [end, other] : {std::pair(link.a, link.b), std::pair(link.b, link.a)}) {
+        const auto view = views_.find(end);
+        if (view == views_.end() || !view->second.neighbors) continue;
+        const auto fact = view->second.neighbors->find(other);
+        if (fact == view->second.neighbors->end() || !fact->second.path) continue;
+        if (out && !out->relay.empty() && !fact->second.path->relay.empty()) continue;  // Each may use another relay.
+        if (!out || rank(*out) < rank(*fact->second.path)) out = fact->second.path;
+    }
+    return out;
+}
+
+void World::tell_path(const LinkId& link, const LinkRow& row, const Moment& at) {
+    const std::string way = row.path->relay.empty() ? "directly" : "through the relay " + row.path->relay;
+    const std::string ends = nodes_.find(link.a)->digest.name + " and " + nodes_.find(link.b)->digest.name;
+    timeline_.add({0, 0, "path", link.a.hex(), row.mesh, ends + " now talk " + way, {link.b.hex()}}, at);
 }
 
 void World::put_link(const LinkId& id, const std::optional<LinkRow>& row, const Moment& at) {
@@ -102,8 +141,8 @@ void World::put_link(const LinkId& id, const std::optional<LinkRow>& row, const 
         return;
     }
     if (known != nullptr && *known == *row) return;
-    const bool only_rate = known != nullptr && id.kind == LinkKind::delivery;
-    if (!only_rate) past_.replaced(id, known != nullptr ? std::optional(*known) : std::nullopt, at.wall);
+    if (known == nullptr || without_figures(*known) != without_figures(*row))
+        past_.replaced(id, known != nullptr ? std::optional(*known) : std::nullopt, at.wall);
     ++counters_.changes;
     links_.change(id, next()) = *row;
 }
@@ -111,9 +150,9 @@ void World::put_link(const LinkId& id, const std::optional<LinkRow>& row, const 
 void World::on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) {
     const auto it = views_.find(viewer);
     if (it == views_.end()) return;
-    std::map<Id, bool> all;
+    std::map<Id, NeighborFact> all;
     for (const NeighborFact& neighbor : neighbors.first(std::min(neighbors.size(), kNeighborsMax)))
-        all.emplace(neighbor.id, neighbor.eager);
+        all.emplace(neighbor.id, neighbor);
     if (it->second.neighbors == all) return;
     it->second.neighbors = std::move(all);
     refresh(viewer, at);
@@ -134,9 +173,11 @@ void World::count_flow(const Id& from, const Id& to, const Moment& at) {
             return;
         }
         it = flows_.emplace(id, Flow{}).first;
-        put_link(id, LinkRow{nodes_.find(id.a)->digest.mesh, Ends::none, Eager::unknown, 1 / kFlowSeconds}, at);
+        const double one = 1 / kFlowSeconds;
+        put_link(id, LinkRow{nodes_.find(id.a)->digest.mesh, Ends::none, Eager::unknown, one, from == id.a ? one : 0},
+                 at);
     }
-    ++it->second.steps.back();
+    ++(from == id.a ? it->second.from_a : it->second.from_b).back();
     flows_step_ = flows_step_.value_or(at.now);
 }
 
@@ -144,18 +185,17 @@ void World::step_flows(const Moment& at) {
     while (flows_step_ && *flows_step_ + kFlowStep <= at.now) {
         *flows_step_ += kFlowStep;
         for (auto it = flows_.begin(); it != flows_.end();) {
-            auto& steps = it->second.steps;
-            const double count = std::accumulate(steps.begin(), steps.end(), 0.0);
-            std::rotate(steps.begin(), steps.begin() + 1, steps.end());
-            steps.back() = 0;
-            if (count == 0) {
+            const double from_a = step(it->second.from_a);
+            const double rate = from_a + step(it->second.from_b);
+            if (rate == 0) {
                 put_link(it->first, std::nullopt, at);
                 it = flows_.erase(it);
                 continue;
             }
             const LinkRow* row = links_.find(it->first);
             LinkRow changed = row != nullptr ? *row : LinkRow{};
-            changed.rate = count / kFlowSeconds;
+            changed.rate = rate;
+            changed.rate_from_a = from_a;
             put_link(it->first, changed, at);
             ++it;
         }

@@ -343,6 +343,22 @@ TEST_F(WorldTest, ThePastIsAsItWas) {
     EXPECT_FALSE(world_.at(kept.front().unix_ms - 1)) << "before it began to look";
 }
 
+TEST_F(WorldTest, ALinkIsRelayedWhileEitherEndSaysSo) {
+    view(1, {row_of(1, 1, {2}), row_of(2, 1, {1})});
+    EXPECT_FALSE(link(1, 2)->path);
+    view(2, {row_of(1), row_of(2)});
+    links(1, {{id_of(2), true, LinkPath{"", 900}}});
+    links(2, {{id_of(1), true, LinkPath{"http://r/", 500}}});
+    EXPECT_EQ(link(1, 2)->path, (LinkPath{"http://r/", 500}));
+    pass(std::chrono::seconds(1));
+    links(2, {{id_of(1), true, LinkPath{"", 300}}});
+    EXPECT_EQ(link(1, 2)->path, (LinkPath{"", 900}));
+    const auto told = world_.timeline().find({.kind = "path"});
+    ASSERT_EQ(told.size(), 2U);
+    EXPECT_EQ(told[0].text, "m.t.1 and m.t.2 now talk directly");
+    EXPECT_EQ(world_.at(at_.wall.unix_ms - 500)->links.begin()->second.path->relay, "http://r/");
+}
+
 TEST_F(WorldTest, FlowsBetweenMeshesFadeInAMinute) {
     view(1, {row_of(1)});
     DirectoryRow other = row_of(2);
@@ -356,6 +372,7 @@ TEST_F(WorldTest, FlowsBetweenMeshesFadeInAMinute) {
     ASSERT_NE(flow(), nullptr);
     pass(World::kFlowStep);
     EXPECT_EQ(flow()->rate, 2.0);
+    EXPECT_EQ(flow()->rate_from_a, 2.0);
     pass(World::kFlowStep * 7);
     EXPECT_EQ(flow(), nullptr);
     EXPECT_EQ(world_.links().size(), 0U);
@@ -396,6 +413,7 @@ TEST_F(WorldTest, IsBounded) {
     world_.on_directory(id_of(1), rows, at_);
     EXPECT_EQ(world_.nodes().size(), World::kNodesMax);
     EXPECT_EQ(world_.counters().nodes_refused, 10U);
+    EXPECT_NE(alert("too_many_nodes:console"), nullptr);
     for (std::uint32_t viewer = 2; viewer <= World::kViewersMax + 1; ++viewer)
         world_.on_viewer(id_of(viewer), "m", at_);
     EXPECT_EQ(world_.counters().viewers_refused, 1U);

@@ -24,6 +24,9 @@ base::EndpointId id_of(std::uint32_t number) {
     base::EndpointId id;
     for (std::size_t i = 0; i < 4; ++i)
         id.bytes[i] = static_cast<std::uint8_t>(number >> (8U * (3 - i)));
+    base::Rng rng(number);  // Real ids do not compress.
+    for (std::size_t i = 8; number != 0 && i < id.bytes.size(); ++i)
+        id.bytes[i] = static_cast<std::uint8_t>(rng.below(256));
     return id;
 }
 
@@ -49,6 +52,7 @@ MessageSample message(std::uint32_t from, std::uint32_t to) {
     return out;
 }
 
+constexpr std::uint32_t kCpuBudget = 1000, kMemoryBudget = 512 * 1024;
 constexpr std::array<const char*, 5> kTypes = {"gateway", "broker", "compute", "broker", "registry"};
 
 SimulatedFabric::SimulatedFabric(std::uint32_t nodes, std::uint32_t meshes) : meshes_(meshes), alive_(nodes, true) {
@@ -57,6 +61,10 @@ SimulatedFabric::SimulatedFabric(std::uint32_t nodes, std::uint32_t meshes) : me
         row.digest.mesh = "mesh" + std::to_string(mesh_of(node) + 1);
         row.digest.type = kTypes[node / meshes % kTypes.size()];
         row.digest.name = row.digest.mesh + "." + row.digest.type + "." + std::to_string(node + 1);
+        row.digest.addrs = {"10.0." + std::to_string(mesh_of(node) % 256) + "." + std::to_string(node / meshes % 256) +
+                            ":4433"};
+        row.digest.load = {static_cast<std::uint32_t>(rng_.below(kCpuBudget)), kCpuBudget,
+                           static_cast<std::uint32_t>(rng_.below(kMemoryBudget / 2)), kMemoryBudget};
         rows_.push_back(std::move(row));
     }
     for (std::uint32_t node = 0; node < nodes; ++node)
@@ -84,6 +92,8 @@ void SimulatedFabric::say(std::uint32_t node, WorldInput& world, const Moment& a
     DirectoryRow& row = rows_[node];
     if (!alive_[node]) return;
     ++row.digest.sequence;
+    row.digest.messages_sent += rng_.below(40);
+    row.digest.messages_received += rng_.below(40);
     row.digest.heard = at.now;
     world.on_row(viewer_of(node), row, at);
 }
@@ -129,8 +139,15 @@ void SimulatedFabric::step(WorldInput& world, const Moment& at) {
         return;
     }
     if (!alive_[at_index]) return;
-    row.digest.load.cpu_millicores = static_cast<std::uint32_t>(rng_.below(1000));
+    row.digest.load.cpu_millicores = static_cast<std::uint32_t>(rng_.below(kCpuBudget));
     if (dice < 30) relink(node, world, at);
+    if (dice >= 90) {  // Gateways of some meshes send to the next few; the first ones send most.
+        const auto from = static_cast<std::uint32_t>(rng_.index(1 + rng_.index(meshes_)));
+        const auto to = static_cast<std::uint32_t>((from + 1 + rng_.index(3)) % meshes_);
+        MessageSample sample = message(from + 1, to + 1);
+        sample.unix_ms = at.wall.unix_ms;
+        world.on_message(std::move(sample), at);
+    }
     say(node, world, at);
 }
 

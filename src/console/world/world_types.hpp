@@ -94,6 +94,7 @@ struct LoadPoint {
     std::uint32_t cpu_millicores = 0;
     std::uint32_t memory_kib = 0;
     std::uint64_t messages = 0;  // Sent and received, ever in its life.
+    std::uint64_t sent = 0;      // Those of them that it sent.
 };
 
 // a < b.
@@ -102,11 +103,19 @@ struct LinkId {
     LinkKind kind = LinkKind::overlay;
     friend auto operator<=>(const LinkId&, const LinkId&) = default;
 };
+// How the packets of a link go, as one of its ends says.
+struct LinkPath {
+    std::string relay;  // Its URL; empty: they go directly.
+    std::uint64_t rtt_us = 0;
+    friend bool operator==(const LinkPath&, const LinkPath&) = default;
+};
 struct LinkRow {
     std::string mesh;  // Of a link between meshes that of a.
     Ends said_by = Ends::none;
     Eager eager = Eager::unknown;
-    double rate = 0;  // Of deliveries, a second.
+    double rate = 0;  // Of deliveries, a second, both ways.
+    double rate_from_a = 0;
+    std::optional<LinkPath> path{};  // Unknown unless an end can be asked.
     friend bool operator==(const LinkRow&, const LinkRow&) = default;
 };
 
