@@ -31,6 +31,7 @@ export async function a_fault_is_applied_and_followed({ page, open, base }) {
   const marked = beside.getByText(`Fault at work: wedge-node ${node.name}`).waitFor({ timeout: FAULT_MS });
   await apply.click();
   await marked;
+  await beside.locator('.node-card.hurt').waitFor();
   await beside.close();
   const story = page.getByRole('region', { name: 'What happens' });
   await story.getByText(`wedge-node ${node.name}`, { exact: true }).waitFor({ timeout: FAULT_MS });

@@ -101,7 +101,7 @@ export async function job_where_did_a_message_go(tools) {
   const { click, go } = await begin(tools);
   await go('Messages');
   await seen(page, page.locator('tbody tr').getByText('acknowledged'), 'a message and what became of it');
-  await click(page.locator('tbody td:last-child a').first());
+  await click(page.locator('tbody td:first-child a').first());
   await seen(page, page.locator('.wf-row'), 'its way');
 }
 

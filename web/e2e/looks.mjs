@@ -1,68 +1,32 @@
 // Accessibility by axe in both themes, and nothing wider than the screen.
 
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { gzipSync } from 'node:zlib';
+import { checkLooks, violations, wider } from './axe.mjs';
 import { check, until } from './check.mjs';
 import { pagePaths } from './pages.mjs';
 
-const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-
-// How a page is looked at: all rules in one theme and size each, and those of colours in the other theme of that size.
-const CONTRAST = { runOnly: ['color-contrast'] };
-const LOOKS = [
-  [1280, 800, 'dark', {}],
-  [1280, 800, 'light', CONTRAST],
-  [390, 844, 'light', {}],
-  [390, 844, 'dark', CONTRAST],
-];
-
-async function violations(page, rules = {}) {
-  if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(axe);
-  const result = await page.evaluate((which) => globalThis.axe.run(document, which), {
-    resultTypes: ['violations'],
-    ...rules,
-  });
-  return result.violations.map(
-    (each) =>
-      `${each.id}: ${each.nodes
-        .slice(0, 3)
-        .map((node) => `${node.target.join(' ')} (${node.failureSummary?.split('\n')[1]?.trim()})`)
-        .join(', ')}`,
-  );
-}
-
-async function wider(page) {
-  const by = await page.evaluate(
-    () =>
-      Math.max(document.documentElement.scrollWidth, document.querySelector('main')?.scrollWidth ?? NaN) - innerWidth,
-  );
-  return by <= 0 ? [] : [`${by} px wider than the screen`];
-}
+const BUNDLE_BYTES_MAX = 300_000;
 
 // Every page, opened once, in both themes and as wide as a desk's and a phone's screen: axe has nothing to say, nothing
 // is wider than the screen, and nothing was refused by the policy or asked of another host (`newPage` collects these).
-export async function every_page_is_accessible_and_fits({ page, open, base, problems }) {
+export async function every_page_is_accessible_and_fits(tools) {
+  await checkLooks(tools, await pagePaths());
+}
+
+export async function the_bundle_is_one_and_small({ page, open }) {
+  const bodies = [];
+  page.on('response', (response) => response.url().includes('/assets/') && bodies.push(response.body()));
   await open('/');
-  const wrong = [];
-  for (const [name, path] of Object.entries(await pagePaths())) {
-    await page.goto(base + path);
-    await page.getByRole('heading', { level: 1 }).waitFor();
-    await until(`${name} is filled`, async () => (await page.locator('main').innerText()).length > 20);
-    for (const [width, height, scheme, rules] of LOOKS) {
-      await page.setViewportSize({ width, height });
-      await page.emulateMedia({ colorScheme: scheme });
-      const said = [...(await wider(page)), ...(await violations(page, rules))];
-      wrong.push(...said.map((text) => `${name}, ${scheme}, ${width} px: ${text}`));
-    }
-  }
-  wrong.push(...problems);
-  check(wrong.length === 0, `\n  ${wrong.join('\n  ')}`);
+  await page.locator('.node-card').first().waitFor();
+  const bytes = (await Promise.all(bodies)).reduce((sum, body) => sum + gzipSync(body).length, 0);
+  check(bodies.length === 2 && bytes < BUNDLE_BYTES_MAX, `${bodies.length} files of ${bytes} bytes`);
+  return `${Math.round(bytes / 1000)} KB`;
 }
 
 export async function axe_in_dialogs({ page, open }) {
   await open('/nodes');
   const wrong = [];
-  for (const name of ['Spawn…', 'Bootstrap…']) {
+  for (const name of ['Spawn…', 'Bootstrap…', 'Search', 'Keys']) {
     await page.getByRole('button', { name }).click();
     await page.getByRole('dialog').waitFor();
     wrong.push(...(await violations(page)));
@@ -106,7 +70,7 @@ export async function what_others_wrote_breaks_no_layout({ page, open }) {
     '\u{1f4a5}'.repeat(60),
     'a\nb\tc',
   ];
-  await page.route('**/api/world', async (route) => {
+  await page.route('**/api/world?*', async (route) => {
     const world = await (await route.fetch()).json();
     world.nodes.forEach((node, i) => (node.name = odd[i % odd.length] + i));
     world.alerts = odd.map((text, i) => ({
@@ -123,7 +87,15 @@ export async function what_others_wrote_breaks_no_layout({ page, open }) {
     await route.fulfill({ json: world });
   });
   const wrong = [];
-  for (const path of ['/topology', '/nodes', '/nodes?view=cards', '/cache', '/alerts']) {
+  for (const path of [
+    '/topology',
+    '/topology?level=meshes',
+    '/paths',
+    '/nodes',
+    '/nodes?view=cards',
+    '/cache',
+    '/alerts',
+  ]) {
     await open(path);
     await page.getByRole('heading', { level: 1 }).waitFor();
     await until('it is filled', async () => (await page.locator('main').innerText()).length > 200);

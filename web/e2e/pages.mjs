@@ -17,6 +17,9 @@ export async function pagePaths() {
   return {
     topology: '/topology',
     selected: `/topology?node=${node.id}`,
+    graph: '/topology?level=graph',
+    meshes: '/topology?level=meshes',
+    paths: `/paths?link=${world.links[0]?.a}-${world.links[0]?.b}`,
     nodes: '/nodes',
     cards: '/nodes?view=cards',
     node: `/nodes/${node.id}`,

@@ -1,7 +1,7 @@
 // Drives every page and action of the console in a headless Chromium; prints a line a part, and exits with 1 if one
 // failed, naming all that did.
 //
-//   node e2e/run.mjs [PART...]
+//   node e2e/run.mjs [--large] [PART...]
 //
 // Environment: GRAPEVINE_CONSOLE (base URL), GRAPEVINE_TOKEN, CHROMIUM. The fabric needs two meshes and a supervisor;
 // nodes are spawned, stopped and killed in it.
@@ -10,11 +10,14 @@ import { BASE, TOKEN, launch, newPage } from './browser.mjs';
 import * as actions from './actions.mjs';
 import * as experiments from './experiments.mjs';
 import * as jobs from './jobs.mjs';
+import * as large from './large.mjs';
 import * as looks from './looks.mjs';
+import * as topology from './topology.mjs';
 import * as views from './views.mjs';
 
-const parts = { ...experiments, ...jobs, ...views, ...actions, ...looks };
-const wanted = process.argv.slice(2);
+const isLarge = process.argv[2] === '--large';
+const parts = isLarge ? large : { ...experiments, ...jobs, ...topology, ...views, ...actions, ...looks };
+const wanted = process.argv.slice(isLarge ? 3 : 2);
 const unknown = wanted.filter((name) => !(name in parts));
 if (unknown.length > 0) {
   console.error(`no such part: ${unknown.join(', ')}; there are ${Object.keys(parts).join(', ')}`);

@@ -17,7 +17,7 @@ import { open } from './browser.mjs';
 const LATE_MS = 5000;
 const FRESH_MS = 10_000;
 const ACT_MS = 6000;
-const WELL = ['member', 'over its budget'];
+const WELL = ['reports a problem', 'member', 'over its budget'];
 const seconds = Number(process.argv[2] ?? 1800);
 const onlyWatches = process.argv.includes('--watch');
 const consolePid = Number(process.env.GRAPEVINE_CONSOLE_PID);

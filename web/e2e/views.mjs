@@ -5,8 +5,6 @@ import { pagePaths } from './pages.mjs';
 
 const SENT_MS = 45_000; // Nodes send their metrics twice a minute.
 
-const framesOf = (drawing) => drawing.getAttribute('data-frames').then(Number);
-
 export async function every_page_has_its_heading({ page, base, open }) {
   await open('/');
   for (const [name, path] of Object.entries(await pagePaths())) {
@@ -34,118 +32,6 @@ export async function without_a_token_it_only_reads({ page, open }) {
   await page.locator('main').getByText('open the link that').waitFor();
   await page.getByRole('button', { name: 'Spawn…' }).click({ force: true });
   check((await page.locator('dialog').count()) === 0, 'a dialog opened without a token');
-}
-
-export async function topology_can_be_steered({ page, open, base }) {
-  const node = await someNode();
-  await open(`/topology?node=${node.id}`);
-  await page.locator('.node-panel').getByText(node.name, { exact: true }).waitFor();
-  const drawing = page.locator('.topology');
-  await until('frames are drawn', async () => Number(await drawing.getAttribute('data-frames')) > 2);
-  await drawing.focus();
-  await page.keyboard.press('Escape');
-  await until('Escape lets go', () => query(page, 'node') === null);
-  await page.keyboard.press('ArrowRight');
-  await until('an arrow selects', () => query(page, 'node') !== null);
-  const first = query(page, 'node');
-  for (const key of ['ArrowRight', 'ArrowDown', 'ArrowLeft', 'ArrowUp']) await page.keyboard.press(key);
-  await until('arrows go on', () => query(page, 'node') !== null);
-  await page.keyboard.press('+');
-  await until('zoom is in the address', () => query(page, 'view') !== null);
-  await page.getByRole('button', { name: 'Fit' }).click();
-  await until('fit takes it out', () => query(page, 'view') === null);
-  const box = await drawing.boundingBox();
-  await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2);
-  await page.mouse.wheel(0, -400);
-  await until('the wheel zooms', () => query(page, 'view') !== null);
-  await page.goto(`${base}/topology?node=${first}`);
-  await page.locator('.node-panel').waitFor();
-  await page.getByRole('button', { name: 'Follow' }).click();
-  await until('follow is in the address', () => query(page, 'follow') === '1');
-  await drawing.focus();
-  await page.keyboard.press('Enter');
-  await until('Enter opens the node', () => page.url().includes('/nodes/'));
-  await page.goBack();
-  await page.locator('.node-panel').waitFor();
-}
-
-export async function a_node_is_found_by_the_pointer({ page, open }) {
-  const node = await someNode();
-  await open(`/topology?node=${node.id}&follow=1`);
-  const drawing = page.locator('.topology');
-  await page.locator('.node-panel').waitFor();
-  const lane = page.locator('.lane').first();
-  await until('it is in the middle', async () => {
-    const [before, style] = [await framesOf(drawing), await lane.getAttribute('style')];
-    await until('three frames more', async () => (await framesOf(drawing)) > before + 3);
-    return style === (await lane.getAttribute('style'));
-  });
-  await drawing.focus();
-  await page.keyboard.press('Escape');
-  await until('nobody is selected', () => query(page, 'node') === null);
-  const box = await drawing.boundingBox();
-  await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2);
-  await page.locator('.tip').getByText(node.name, { exact: true }).waitFor();
-  await page.mouse.down();
-  await page.mouse.up();
-  await until('a click selects it', () => query(page, 'node') === node.id);
-}
-
-async function settled(page, drawing) {
-  await until('no frame is due', async () => {
-    const before = await framesOf(drawing);
-    await page.waitForTimeout(1_200); // Rows wait a second at most.
-    return before === (await framesOf(drawing));
-  });
-}
-
-const layers = (page) =>
-  page.evaluate(() => ['edges', 'nodes'].map((name) => document.querySelector(`.sigma-${name}`).toDataURL()));
-
-// Frames draw only what changed: that is the same picture, to the pixel, as if all of it were drawn.
-export async function what_changed_is_drawn_as_in_the_whole({ page, open }) {
-  await page.emulateMedia({ reducedMotion: 'reduce' }); // No flow, then.
-  await page.addInitScript(() => {
-    const add = EventSource.prototype.addEventListener;
-    EventSource.prototype.addEventListener = function (kind, listener) {
-      return add.call(this, kind, (event) => window.heldStill || listener(event));
-    };
-  });
-  await open('/topology');
-  const drawing = page.locator('.topology');
-  await until('frames of changes are drawn', async () => (await framesOf(drawing)) > 9, 40_000);
-  await page.evaluate(() => (window.heldStill = true));
-  await settled(page, drawing);
-  const inParts = await layers(page);
-  await drawing.focus();
-  for (const key of ['+', '0']) {
-    const before = await framesOf(drawing);
-    await page.keyboard.press(key);
-    await until('the view is another', async () => (await framesOf(drawing)) > before);
-  }
-  await settled(page, drawing);
-  const whole = await layers(page);
-  ['links', 'nodes'].forEach((name, i) => check(inParts[i] === whole[i], `the layer of ${name} is another in parts`));
-}
-
-export async function every_link_that_is_drawn_is_one_of_the_world({ page, open }) {
-  await open('/topology');
-  const node = await until('a node with links', async () => {
-    const world = await api('/api/world');
-    return world.nodes.find((each) => world.links.some((link) => link.a === each.id));
-  });
-  await page.goto(`${page.url().split('?')[0]}?node=${node.id}`);
-  await page.locator('.node-panel').waitFor();
-  await until('the panel lists what the world says', async () => {
-    const world = await api('/api/world');
-    const name = (id) => world.nodes.find((each) => each.id === id)?.name ?? id.slice(0, 10);
-    const said = world.links
-      .filter((link) => link.a === node.id || link.b === node.id)
-      .map((link) => name(link.a === node.id ? link.b : link.a))
-      .sort();
-    const shown = (await page.locator('.node-panel .links a').allInnerTexts()).map((text) => text.trim()).sort();
-    return JSON.stringify(said) === JSON.stringify(shown);
-  });
 }
 
 export async function filters_are_in_the_address({ page, open, base }) {
@@ -192,7 +78,7 @@ export async function timeline_pauses_and_goes_back({ page, open, base }) {
   check(query(page, 'at') !== null, 'the moment is not in the address');
   await until(
     'the past is drawn',
-    async () => Number(await page.locator('.then-stage .topology').getAttribute('data-frames')) > 0,
+    async () => Number(await page.locator('.then-stage canvas').getAttribute('data-frames')) > 0,
   );
   await page.getByRole('button', { name: 'To now' }).click();
   await until('back to now', () => query(page, 'at') === null);
@@ -217,6 +103,7 @@ export async function a_trace_has_an_address({ page, open, base }) {
   await page.locator('.wf-row').first().waitFor();
   check(page.url().includes(traces[0].trace_id), 'the trace is not in the address');
   check((await page.locator('.wf-critical').count()) > 0, 'no critical path');
+  check((await page.locator('.wf-ruler .wf-track span').count()) > 1, 'no ruler');
   await page.locator('.wf-row').first().click();
   await page.locator('.wf-detail').waitFor();
   const address = page.url();
@@ -235,8 +122,8 @@ export async function a_trace_leads_to_jaeger_and_back({ page, open }) {
     ['javascript:alert(1)', 0],
     [null, 0],
   ]) {
-    await page.unroute('**/api/world');
-    await page.route('**/api/world', async (route) =>
+    await page.unroute('**/api/world?*');
+    await page.route('**/api/world?*', async (route) =>
       route.fulfill({ json: { ...(await (await route.fetch()).json()), jaeger } }),
     );
     await open(`/traces/${id}`);
@@ -302,4 +189,47 @@ export async function a_lost_connection_is_said({ page, open, base }) {
   await page.getByText(/Stale since/).waitFor({ state: 'detached' });
   await page.goto(`${base}/nowhere`);
   await page.getByRole('heading', { name: 'Not found' }).waitFor();
+}
+
+// As a laptop that is opened in the morning: the wall clock has gone on, timers have not, and no word has come yet.
+export async function a_page_that_slept_does_not_show_yesterday_as_now({ page, open }) {
+  await open('/');
+  await page.locator('.fabric').getByText('live', { exact: true }).waitFor();
+  await page.route('**/api/world?*', (route) => route.abort());
+  await page.evaluate(() => {
+    const now = Date.now;
+    Date.now = () => now() + 26 * 3_600_000;
+  });
+  await page.getByText(/Stale since \d{4}-\d\d-\d\d/).waitFor();
+  check(!(await page.locator('.overall').innerText()).includes('all is well'), 'called well after a night');
+  await page.unroute('**/api/world?*');
+  await page.locator('.fabric').getByText('live', { exact: true }).waitFor();
+  // It was the browser's clock alone that went on.
+  await page.getByText(/The clock of this browser is 1 d [12] h ahead/).waitFor();
+}
+
+export async function a_fabric_that_outruns_the_page_is_said({ page, open }) {
+  await page.route('**/api/live*', (route) =>
+    route.fulfill({ contentType: 'text/event-stream', body: 'event: reset\ndata: {}\n\n' }),
+  );
+  await open('/');
+  await page.getByText(/changes faster than this page can load it/).waitFor();
+}
+
+export async function anything_is_found_by_the_keyboard({ page, open }) {
+  const node = await someNode();
+  await open('/');
+  await page.locator('.node-card').first().waitFor();
+  await page.keyboard.press('/');
+  await page.getByRole('combobox', { name: 'Search for' }).fill(node.name.split('.').reverse().join(' '));
+  await page.getByRole('option', { name: node.name, selected: true }).waitFor();
+  await page.keyboard.press('Enter');
+  await heading(page, node.name);
+  await page.keyboard.type('gn');
+  await heading(page, /Nodes/);
+  const second = await page.locator('tbody a').nth(1).innerText();
+  await until('the page has the focus', () => page.evaluate(() => document.activeElement.id === 'main'));
+  await page.keyboard.type('jj');
+  await page.keyboard.press('Enter');
+  await heading(page, second);
 }

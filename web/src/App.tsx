@@ -1,5 +1,6 @@
 import { useRoute, type Route } from './core/route';
 import { Shell } from './ui/Shell';
+import { Boundary } from './ui/Boundary';
 import { Empty } from './ui/Empty';
 import { Alerts } from './pages/Alerts';
 import { Cache } from './pages/Cache';
@@ -8,6 +9,7 @@ import { Charts } from './pages/Charts';
 import { Messages } from './pages/Messages';
 import { NodeDetail } from './pages/NodeDetail';
 import { Nodes } from './pages/Nodes';
+import { Paths } from './pages/Paths';
 import { Services } from './pages/Services';
 import { Tests } from './pages/Tests';
 import { Timeline } from './pages/Timeline';
@@ -21,6 +23,8 @@ function View({ route: { page, rest, query } }: { route: Route }): React.JSX.Ele
       return <Topology query={query} />;
     case 'nodes':
       return rest === '' ? <Nodes query={query} /> : <NodeDetail key={rest} id={rest} />;
+    case 'paths':
+      return <Paths query={query} />;
     case 'cache':
       return <Cache query={query} />;
     case 'timeline':
@@ -56,7 +60,9 @@ export function App(): React.JSX.Element {
   return (
     <Shell route={route}>
       <VerdictBar />
-      <View route={route} />
+      <Boundary key={route.page}>
+        <View route={route} />
+      </Boundary>
     </Shell>
   );
 }

@@ -4,10 +4,14 @@ import { App } from './App';
 import { ApiError } from './core/api';
 import { keepTokenOfLocation } from './core/token';
 import { LiveContext, makeLive } from './live/hooks';
+import { Boundary } from './ui/Boundary';
 import { applyStoredTheme } from './ui/theme';
 import './styles/base.css';
 import './styles/layout.css';
 import './styles/parts.css';
+import './styles/pages.css';
+import './styles/topology.css';
+import './styles/cards.css';
 
 keepTokenOfLocation();
 applyStoredTheme();
@@ -27,7 +31,9 @@ if (root) {
   createRoot(root).render(
     <QueryClientProvider client={queries}>
       <LiveContext.Provider value={live}>
-        <App />
+        <Boundary>
+          <App />
+        </Boundary>
       </LiveContext.Provider>
     </QueryClientProvider>,
   );

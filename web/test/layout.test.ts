@@ -9,7 +9,7 @@ import {
   fittingLayout,
   layout,
   type LaneInput,
-} from '../src/topology/layout';
+} from '../src/topology/graph/layout';
 
 const types = ['gateway', 'broker', 'compute', 'registry', 'console', 'other'];
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { linkAt, nodeAt, type Line } from '../src/topology/pick';
+import { linkAt, nodeAt, type Curve } from '../src/topology/graph/pick';
 
 const places = new Map([
   ['a', { x: 0, y: 0 }],
   ['b', { x: 20, y: 0 }],
 ]);
 
-function straight(ax: number, ay: number, bx: number, by: number): Line {
-  return { a: { x: ax, y: ay }, b: { x: bx, y: by }, bend: { x: (ax + bx) / 2, y: (ay + by) / 2 }, pieces: 1 };
+function straight(ax: number, ay: number, bx: number, by: number): Curve {
+  return { a: { x: ax, y: ay }, b: { x: bx, y: by }, bend: { x: (ax + bx) / 2, y: (ay + by) / 2 } };
 }
 
 describe('pick', () => {
@@ -30,7 +30,7 @@ describe('pick', () => {
   });
 
   it('follows a bent link as it is drawn, not its chord', () => {
-    const bent: Line = { a: { x: 0, y: 0 }, bend: { x: 50, y: 100 }, b: { x: 100, y: 0 }, pieces: 12 };
+    const bent: Curve = { a: { x: 0, y: 0 }, bend: { x: 50, y: 100 }, b: { x: 100, y: 0 } };
     const lines = new Map([['bent', bent]]);
     expect(linkAt(lines, { x: 50, y: 50 }, 3)).toBe('bent');
     expect(linkAt(lines, { x: 50, y: 0 }, 3)).toBeNull();

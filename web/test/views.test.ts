@@ -5,16 +5,17 @@ import { jaegerBase, jaegerTrace, traceIdOf } from '../src/core/jaeger';
 import { takeToken } from '../src/core/token';
 import { age, bytes, count, duration, kib, millicores, ofBudget } from '../src/core/format';
 import { filterOf, passes } from '../src/core/filter';
-import { cameraIn, cameraOf, cameraText, stateOf, toScreen } from '../src/topology/camera';
-import { placeLabels, LABEL_HEIGHT, type LabelWish } from '../src/topology/labels';
-import { healthOf, healthRank, linkSentence, loadOf, lookOf } from '../src/topology/looks';
+import { cameraOf, cameraText } from '../src/topology/graph/camera';
+import { placeLabels, LABEL_HEIGHT, type LabelWish } from '../src/topology/graph/labels';
+import { healthOf, healthRank, loadOf, lookOf } from '../src/topology/looks';
+import { linkSentence } from '../src/topology/links';
 import { nextInDirection } from '../src/topology/arrows';
 import { summary } from '../src/pages/alertRules';
 import { parseLayout } from '../src/pages/Spawn';
 import { actionsFor } from '../src/pages/Actions';
 import { chartOf, pointsOf, readable } from '../src/pages/chartData';
 import { tickText } from '../src/ui/Chart';
-import { orderOf, sortingOf } from '../src/ui/Table';
+import { sortedRows } from '../src/ui/Table';
 import type { MetricSeries, NodeRow, Verdict } from '../src/core/contract';
 
 describe('routes', () => {
@@ -128,7 +129,7 @@ describe('looks', () => {
   it('shows a dispute as one, and says who says so', () => {
     const link = { a: 'x', b: 'y', mesh: 'm', kind: 'overlay', said_by: 'b', eager: 'both' } as const;
     expect(lookOf(link)).toBe('disputed');
-    expect(linkSentence(link, 'X', 'Y')).toBe('Y says it is a neighbour of X; X does not say so');
+    expect(linkSentence(link, (id) => id.toUpperCase())).toBe('Y says it is a neighbour of X; X does not say so');
     expect(lookOf({ ...link, said_by: 'both', eager: 'unknown' })).toBe('plain');
     expect(lookOf({ ...link, said_by: 'both', eager: 'a' })).toBe('half');
   });
@@ -155,18 +156,7 @@ describe('alerts', () => {
 });
 
 describe('camera', () => {
-  it('is the same in sigma, whatever the size', () => {
-    const numbers = fc.double({ min: 0.5, max: 2000, noNaN: true });
-    fc.assert(
-      fc.property(numbers, numbers, numbers, numbers, (x, y, width, height) => {
-        const size = { width, height };
-        const back = cameraIn(stateOf({ x, y, k: 1.5 }, size), size);
-        expect(back.x).toBeCloseTo(x);
-        expect(back.y).toBeCloseTo(y);
-        expect(back.k).toBeCloseTo(1.5);
-        expect(toScreen(back, size, { x, y }).x).toBeCloseTo(width / 2);
-      }),
-    );
+  it('is a word of the address', () => {
     expect(cameraOf(cameraText({ x: 10, y: -4, k: 1.5 }))).toEqual({ x: 10, y: -4, k: 1.5 });
     for (const text of [null, '', '1,2', '1,2,x', '1,2,0', '1,2,3,4']) expect(cameraOf(text)).toBeNull();
   });
@@ -354,7 +344,9 @@ describe('charts', () => {
 
 describe('the order of a table', () => {
   it('is one word of the address', () => {
-    expect(sortingOf('-peers')).toEqual([{ id: 'peers', desc: true }]);
-    for (const order of ['', 'name', '-name']) expect(orderOf(sortingOf(order))).toBe(order);
+    const columns = [{ key: 'size', name: 'Size', sort: (text: string) => text.length, cell: () => null }];
+    expect(sortedRows(['bb', 'a', 'aa'], columns, 'size')).toEqual(['a', 'bb', 'aa']);
+    expect(sortedRows(['a', 'bb', 'aa'], columns, '-size')).toEqual(['bb', 'aa', 'a']);
+    expect(sortedRows(['bb', 'a'], columns, 'no such column')).toEqual(['bb', 'a']);
   });
 });

@@ -43,7 +43,15 @@ export interface LinkRow {
   said_by: 'both' | 'a' | 'b' | 'none'; // none: of deliveries
   eager: 'both' | 'a' | 'b' | 'neither' | 'unknown';
   kind: 'overlay' | 'delivery';
-  rate?: number;
+  rate?: number; // Of deliveries, a second, both ways.
+  rate_from_a?: number;
+  rtt_us?: number; // With it the path is known: an end runs on the console's machine.
+  relay?: string; // Its URL, if the packets go through one.
+}
+
+export interface Links {
+  links: LinkRow[];
+  left_out: number;
 }
 
 export interface LinkKey {
@@ -108,6 +116,7 @@ export interface World {
   alerts: AlertRow[];
   verdict: Verdict;
   past_since_unix_ms: number;
+  overlay_left_out?: boolean; // Its links are too many, and are asked for mesh by mesh.
   jaeger?: string | null; // Base URL of a Jaeger that has the same traces.
 }
 
@@ -127,9 +136,9 @@ export interface Delta {
   verdict?: Verdict;
 }
 
-// What each node said of itself lately: unix_ms, millicores, KiB, gossip messages ever.
+// What each node said of itself lately: unix_ms, millicores, KiB, gossip messages ever, and those of them that it sent.
 export interface Histories {
-  nodes: { id: string; points: [number, number, number, number][] }[];
+  nodes: { id: string; points: [number, number, number, number, number?][] }[];
 }
 
 // Of the past less is kept.
@@ -250,6 +259,7 @@ export interface WhyEvent {
 // What another node that runs here knows of it.
 export interface Why {
   verdict?: string;
+  obstacle?: string; // Why it is not reached, or not directly; `none` if it is.
   by?: string;
   events?: WhyEvent[];
   forgotten?: number;
@@ -258,7 +268,16 @@ export interface Why {
   addresses?: WhyAddress[];
 }
 
+// What the network around a node allows.
+export interface Network {
+  nat?: string;
+  seen?: { addr: string }[];
+  port_mapping?: { addr: string; protocol: string };
+  relays?: { url: string; state: string; home: boolean }[];
+}
+
 export interface NodeDetail extends NodeRow {
+  network?: Network | null;
   status?: NodeStatus | null;
   why?: Why | null;
   ledger?: { kinds: LedgerKind[] } | null;

@@ -1,7 +1,7 @@
 // Which nodes a view shows, by its query: mesh, type, state and a text.
 
 import type { NodeRow } from './contract';
-import { healthOf } from '../topology/looks';
+import { healthOf, isCalm } from '../topology/looks';
 
 export interface NodeFilter {
   mesh: string;
@@ -24,8 +24,7 @@ export function passes(node: NodeRow, filter: NodeFilter): boolean {
   if (filter.type !== '' && node.type !== filter.type) return false;
   if (filter.state !== '') {
     const health = healthOf(node);
-    const calm = health === 'well' || health === 'left';
-    if (filter.state === 'trouble' ? calm : health !== filter.state) return false;
+    if (filter.state === 'trouble' ? isCalm(health) : health !== filter.state) return false;
   }
   if (filter.text === '') return true;
   return (
@@ -42,6 +41,7 @@ export const STATE_CHOICES = [
   ['dead', 'dead'],
   ['left', 'left'],
   ['wedged', 'wedged'],
+  ['issue', 'reports a problem'],
   ['over', 'over its budget'],
   ['starting', 'starting or stopping'],
   ['ended', 'ended'],

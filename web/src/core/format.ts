@@ -79,6 +79,11 @@ export function clockMs(unixMs: number): string {
   return `${clock(unixMs)}.${String(new Date(unixMs).getMilliseconds()).padStart(3, '0')}`;
 }
 
+// With its date, unless it is of the same day as `nowMs`.
+export function moment(unixMs: number, nowMs: number): string {
+  return new Date(unixMs).toDateString() === new Date(nowMs).toDateString() ? clock(unixMs) : dateAndClock(unixMs);
+}
+
 export function dateAndClock(unixMs: number): string {
   const date = new Date(unixMs);
   const two = (value: number): string => String(value).padStart(2, '0');
@@ -95,5 +100,13 @@ export function inMesh(name: string, mesh: string): string {
 }
 
 export function plural(n: number, one: string, many = `${one}s`): string {
-  return `${count(n)} ${n === 1 ? one : many}`;
+  return `${n} ${n === 1 ? one : many}`;
+}
+
+// Names as people sort them: mesh2 before mesh10.
+export const byName = new Intl.Collator('en', { numeric: true }).compare;
+
+// `a, b and 3 more`.
+export function someOf(names: readonly string[], most = 2): string {
+  return names.slice(0, most).join(', ') + (names.length > most ? ` and ${names.length - most} more` : '');
 }

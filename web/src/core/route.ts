@@ -6,6 +6,7 @@ import { useCallback, useSyncExternalStore } from 'react';
 export const PAGES = [
   'topology',
   'nodes',
+  'paths',
   'cache',
   'timeline',
   'traces',

@@ -8,6 +8,8 @@
 //    2 s whatever else it says: one that says nothing for SILENT_MAX_MS hangs, though its connection may stand.
 // 5. EventSource sends no header: over HTTPS the token is given for a session's cookie first.
 // 6. A hidden page gets no frames, so it applies what came once a second.
+// 7. It is live once the stream has told what changed since the world was loaded, and no sooner. What comes after a long
+//    silence may have waited for a page that slept, so it is not believed: all is loaded anew.
 
 import type {
   Delta,
@@ -26,6 +28,9 @@ export type LinkState = { kind: 'connecting' } | { kind: 'live' } | { kind: 'sta
 const RETRY_FIRST_MS = 500;
 const RETRY_MAX_MS = 8000;
 export const SILENT_MAX_MS = 7000;
+export const LINKS_MAX = 8000; // Some 2,500 nodes. Of more, the overlay is left out (overlay.ts).
+const RESETS_MAX = 2; // In a row. After so many, the page is too slow for its fabric.
+const CLOCK_STEP_MS = 1000;
 
 function listOf<T>(data: string, member: string): T[] {
   const parsed = JSON.parse(data) as unknown;
@@ -40,7 +45,8 @@ export class Connection {
   private retryMs = RETRY_FIRST_MS;
   private retryTimer: number | null = null;
   private silenceTimer: number | null = null;
-  private heardAt = performance.now();
+  private heardAt = { monotonic: performance.now(), wall: Date.now() };
+  private resets = 0;
   private queue: (() => void)[] = [];
   private scheduled = false;
   private ended = false;
@@ -71,21 +77,23 @@ export class Connection {
     if (document.hidden && this.scheduled) this.drain();
   };
 
-  // Since the server's last word; a browser may hold back the timers of a page that nobody sees.
+  // Since the server's last word. A browser may hold back the timers of a page that nobody sees, and the monotonic clock
+  // may stand still while the machine sleeps.
   silenceMs(): number {
-    return performance.now() - this.heardAt;
+    return Math.max(performance.now() - this.heardAt.monotonic, Date.now() - this.heardAt.wall);
   }
 
   private async load(): Promise<void> {
     try {
-      const world = await getJson<World>('/api/world', AbortSignal.timeout(SILENT_MAX_MS));
+      const world = await getJson<World>(`/api/world?links_max=${LINKS_MAX}`, AbortSignal.timeout(SILENT_MAX_MS));
       if (this.ended) return;
       await openSession();
       if (this.ended) return;
       this.queue = [];
       this.store.replace(world, Date.now());
-      this.schedule();
+      this.heard();
       this.open();
+      this.store.flush();
       await this.remember();
     } catch (error) {
       this.failed(messageOf(error));
@@ -107,15 +115,11 @@ export class Connection {
 
   private open(): void {
     this.stream?.close();
-    this.expectWord();
-    const stream = new EventSource(`/api/live?after=${this.store.version}`);
+    const stream = new EventSource(
+      `/api/live?after=${this.store.version}&overlay=${Number(!this.store.overlayLeftOut)}`,
+    );
     this.stream = stream;
-    stream.onopen = () => {
-      this.retryMs = RETRY_FIRST_MS;
-      this.heard();
-      void this.loadExperiments();
-      this.become({ kind: 'live' });
-    };
+    stream.onopen = () => void this.loadExperiments();
     stream.onerror = () => {
       if (stream.readyState === EventSource.CLOSED) this.failed('the stream of changes was refused');
       else this.stale('the connection to the console is down');
@@ -123,29 +127,60 @@ export class Connection {
     const on = (name: string, handle: (data: string) => void): void => {
       stream.addEventListener(name, (event) => {
         const data = String((event as MessageEvent).data);
+        if (this.stream !== stream) return;
+        if (this.silenceMs() > SILENT_MAX_MS) {
+          this.failed('this page was asleep');
+          return;
+        }
         this.heard();
-        this.enqueue(() => handle(data));
+        this.enqueue(() => {
+          handle(data);
+          if (this.stream === stream && stream.readyState === EventSource.OPEN) this.caughtUp();
+        });
       });
     };
     on('delta', (data) => {
       const had = this.store.supervisor.present;
       this.store.apply(JSON.parse(data) as Delta);
       if (!had && this.store.supervisor.present) void this.loadExperiments();
+      if (!this.store.overlayLeftOut && this.store.links.size > 2 * LINKS_MAX) this.reload('the fabric has grown');
     });
     on('timeline', (data) => this.store.addEvents(listOf<TimelineEvent>(data, 'events')));
     on('messages', (data) => this.store.addMessages(listOf<MessageSample>(data, 'messages')));
     on('experiments', (data) => this.store.addExperiments(listOf<ExperimentNews>(data, 'experiments')));
-    on('beat', () => undefined);
+    on('beat', (data) => {
+      const ahead = (JSON.parse(data) as { now_unix_ms: number }).now_unix_ms - this.heardAt.wall;
+      if (Math.abs(ahead - this.store.clockAheadMs) > CLOCK_STEP_MS) this.store.clockAheadMs = ahead;
+    });
     stream.addEventListener('reset', () => {
-      stream.close();
-      void this.load();
+      this.resets += 1;
+      if (this.resets > RESETS_MAX) this.failed('the fabric changes faster than this page can load it');
+      else this.reload('so much has changed that all of it is being loaded again');
     });
   }
 
   private heard(): void {
-    this.heardAt = performance.now();
+    this.heardAt = { monotonic: performance.now(), wall: Date.now() };
     this.expectWord();
-    if (this.state.kind === 'stale') this.become({ kind: 'live' });
+  }
+
+  private caughtUp(): void {
+    this.retryMs = RETRY_FIRST_MS;
+    this.resets = 0;
+    if (this.state.kind !== 'live') this.become({ kind: 'live' });
+  }
+
+  private close(why: string): void {
+    this.stream?.close();
+    this.stream = null;
+    if (this.silenceTimer !== null) window.clearTimeout(this.silenceTimer);
+    this.stale(why);
+  }
+
+  private reload(why: string): void {
+    if (this.stream === null) return;
+    this.close(why);
+    void this.load();
   }
 
   private expectWord(): void {
@@ -181,10 +216,7 @@ export class Connection {
 
   private failed(why: string): void {
     if (this.ended) return;
-    this.stream?.close();
-    this.stream = null;
-    if (this.silenceTimer !== null) window.clearTimeout(this.silenceTimer);
-    this.stale(why);
+    this.close(why);
     if (this.retryTimer !== null) return;
     this.retryTimer = window.setTimeout(() => {
       this.retryTimer = null;
@@ -194,8 +226,7 @@ export class Connection {
   }
 
   private stale(why: string): void {
-    if (this.state.kind === 'stale') return;
-    this.become({ kind: 'stale', sinceMs: Date.now(), why });
+    this.become({ kind: 'stale', sinceMs: this.heardAt.wall, why });
   }
 
   private become(state: LinkState): void {

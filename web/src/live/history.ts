@@ -13,6 +13,7 @@ export interface Point {
   cpu: number; // millicores
   memory: number; // KiB
   messages: number; // sent and received, ever
+  sent: number;
 }
 
 export class History {
@@ -25,6 +26,7 @@ export class History {
       cpu: row.cpu_millicores,
       memory: row.memory_kib,
       messages: row.messages_sent + row.messages_received,
+      sent: row.messages_sent,
     });
   }
 
@@ -33,8 +35,8 @@ export class History {
     for (const { id, points } of histories.nodes) {
       const newer = this.points.get(id) ?? [];
       this.points.delete(id);
-      for (const [unixMs, cpu, memory, messages] of points)
-        this.put(id, { at: unixMs - unixAtZero, cpu, memory, messages });
+      for (const [unixMs, cpu, memory, messages, sent = NaN] of points)
+        this.put(id, { at: unixMs - unixAtZero, cpu, memory, messages, sent });
       for (const point of newer) this.put(id, point);
     }
   }
@@ -51,6 +53,10 @@ export class History {
     if (list.length > POINTS_MAX) list.shift();
   }
 
+  clear(): void {
+    this.points.clear();
+  }
+
   forget(id: string): void {
     this.points.delete(id);
   }
@@ -61,7 +67,7 @@ export class History {
 
   // Messages a second over the last half minute that is told of; null while that is not known. A counter that went back
   // is a new life of the node.
-  rate(id: string, now = performance.now()): number | null {
+  rate(id: string, what: 'messages' | 'sent' = 'messages', now = performance.now()): number | null {
     const list = this.of(id);
     const last = list[list.length - 1];
     if (!last || now - last.at > RATE_KNOWN_MS) return null;
@@ -72,6 +78,6 @@ export class History {
       first = point;
       if (last.at - point.at >= RATE_OVER_MS) break;
     }
-    return first ? ((last.messages - first.messages) * 1000) / (last.at - first.at) : null;
+    return first ? ((last[what] - first[what]) * 1000) / (last.at - first.at) : null;
   }
 }

@@ -6,6 +6,7 @@ import { Connection, type LinkState } from './connection';
 import { WorldStore } from './store';
 
 const READ_MS = 250;
+const MANY_NODES = 2000; // Pages of more are drawn once a second.
 const FRESH_MS = 10_000; // Nothing older is called live, whatever timers did.
 
 export interface Live {
@@ -30,16 +31,21 @@ export function useLive(): Live {
 export function useWorld(): WorldStore {
   const { store } = useLive();
   const seen = useRef(store.revision);
+  const hadWorld = useRef(store.loaded); // The first world is drawn at once.
   const subscribe = useCallback(
     (listener: () => void) => {
       let timer: number | null = null;
       const stop = store.subscribe(() => {
         if (timer !== null || seen.current === store.revision) return;
-        timer = window.setTimeout(() => {
-          timer = null;
-          seen.current = store.revision;
-          listener();
-        }, READ_MS);
+        timer = window.setTimeout(
+          () => {
+            timer = null;
+            seen.current = store.revision;
+            listener();
+          },
+          !hadWorld.current ? 0 : store.nodes.size > MANY_NODES ? 4 * READ_MS : READ_MS,
+        );
+        hadWorld.current = store.loaded;
       });
       return () => {
         stop();

@@ -5,6 +5,7 @@
 // 2. Tables are bounded: events and samples keep the newest; nodes and links are bounded by the server.
 // 3. Whoever draws asks what changed since it last drew (`Changes`), and never compares the whole world.
 // 4. Ages count on this machine's monotonic clock from the moment a row came.
+// 5. What pages ask often has an index: the nodes of a mesh, the links of a node, who is not well.
 
 import type {
   AlertRow,
@@ -27,12 +28,14 @@ import type {
   World,
 } from '../core/contract';
 import { jaegerBase } from '../core/jaeger';
+import { healthOf, isCalm, typeOrder } from '../topology/looks';
 import { ExperimentLog, type Hurt } from './experiments';
 import { History } from './history';
+import { SetMap } from './setMap';
 
 export const EVENTS_MAX = 2000;
 export const MESSAGES_MAX = 1000;
-export const NAMES_MAX = 8192;
+export const NAMES_MAX = 32_768;
 
 export interface Changes {
   nodes: Set<string>; // Rows that changed, without coming or going.
@@ -42,6 +45,7 @@ export interface Changes {
 
 export interface HeldNode extends NodeRow {
   received: number; // performance.now() when the row came.
+  issue: string | undefined; // The text of an alert about it.
 }
 
 export function linkKey(link: LinkKey): string {
@@ -91,6 +95,11 @@ export class WorldStore {
   readonly links = new Map<string, LinkRow>();
   readonly meshes = new Map<string, MeshRow>();
   readonly alerts = new Map<string, AlertRow>();
+  readonly members = new SetMap(); // Ids by mesh.
+  readonly types = new SetMap(); // Ids by type.
+  readonly troubled = new Set<string>();
+  readonly relayed = new Set<string>(); // Keys of links.
+  readonly deliveries = new Set<string>(); // The same.
   readonly history = new History();
   readonly experiments = new ExperimentLog();
   readonly hurtNodes = new Map<string, string>(); // Ids of nodes that are hurt on purpose, and the fault.
@@ -107,10 +116,15 @@ export class WorldStore {
   readOnly = true;
   jaeger: string | null = null;
   loaded = false;
+  loads = 0; // How often all of it was replaced.
+  overlayLeftOut = false; // Then `setOverlay` has the links that somebody looks at.
   clockAheadMs = 0; // The server's wall clock minus ours.
   revision = 0; // Grows with every change; for useSyncExternalStore.
 
   private readonly names = new Map<string, string>(); // Of those that are gone, too.
+  private readonly linkKeys = new SetMap(); // By the id of an end.
+  private readonly alertIds = new SetMap(); // By the id of a node.
+  private readonly rosters = new Map<string, string[]>();
   private readonly listeners = new Set<Listener>();
   private pending: Changes = { nodes: new Set(), links: new Set(), structure: false };
 
@@ -141,9 +155,11 @@ export class WorldStore {
     this.clockAheadMs = world.now_unix_ms - wallNowMs;
     this.meshes.clear();
     for (const mesh of world.meshes) this.meshes.set(mesh.name, mesh);
+    this.overlayLeftOut = world.overlay_left_out === true;
     this.alerts.clear();
-    for (const alert of world.alerts) this.alerts.set(alert.id, alert);
+    this.alertIds.clear();
     this.fill(world);
+    for (const alert of world.alerts) this.putAlert(alert);
   }
 
   // A moment of the past: no ages, no deltas.
@@ -153,12 +169,13 @@ export class WorldStore {
   }
 
   private fill(world: { nodes: NodeRow[]; links: LinkRow[] }): void {
-    const known = new Set(world.nodes.map((node) => node.id));
-    for (const id of this.nodes.keys()) if (!known.has(id)) this.history.forget(id);
-    this.nodes.clear();
+    // The history too: the monotonic clock may have stood still since, as it does while the machine sleeps.
+    for (const table of [this.nodes, this.members, this.types, this.troubled, this.rosters, this.history])
+      table.clear();
+    for (const table of [this.links, this.linkKeys, this.relayed, this.deliveries]) table.clear();
     for (const node of world.nodes) this.put(node);
-    this.links.clear();
-    for (const link of world.links) this.links.set(linkKey(link), link);
+    for (const link of world.links) this.putLink(link);
+    this.loads += 1;
     this.loaded = true;
     this.pending.structure = true;
     this.revision += 1;
@@ -175,14 +192,22 @@ export class WorldStore {
       if (this.meshes.delete(name)) this.pending.structure = true;
     }
     for (const mesh of delta.meshes ?? []) this.meshes.set(mesh.name, mesh);
-    for (const alert of delta.alerts ?? []) this.alerts.set(alert.id, alert);
-    for (const id of delta.alerts_gone ?? []) this.alerts.delete(id);
+    for (const alert of delta.alerts ?? []) this.putAlert(alert);
+    for (const id of delta.alerts_gone ?? []) this.dropAlert(id);
     if (delta.sources_gone) this.sources = this.sources.filter(({ name }) => !delta.sources_gone?.includes(name));
     if (delta.sources) this.mergeSources(delta.sources);
     if (delta.supervisor) this.supervisor = delta.supervisor;
     if (delta.verdict) this.verdict = delta.verdict;
     this.revision += 1;
     return true;
+  }
+
+  // These are all links of the overlay from now on.
+  setOverlay(links: LinkRow[]): void {
+    for (const link of this.links.values()) if (link.kind === 'overlay') this.dropLink(link);
+    for (const link of links) this.putLink(link);
+    this.revision += 1;
+    this.flush();
   }
 
   remember(histories: Histories, wallNowMs: number): void {
@@ -227,6 +252,29 @@ export class WorldStore {
     this.revision += 1;
   }
 
+  linksOf(id: string): LinkRow[] {
+    return this.linksBy(this.linkKeys.of(id));
+  }
+
+  linksBy(keys: Iterable<string>): LinkRow[] {
+    return [...keys].flatMap((key) => this.links.get(key) ?? []);
+  }
+
+  // The nodes of a mesh, by type and name.
+  nodesOf(mesh: string): HeldNode[] {
+    const rows = (ids: Iterable<string>): HeldNode[] => [...ids].flatMap((id) => this.nodes.get(id) ?? []);
+    const known = this.rosters.get(mesh);
+    if (known) return rows(known);
+    const nodes = rows(this.members.of(mesh)).sort(
+      (a, b) => typeOrder(a.type) - typeOrder(b.type) || (a.name < b.name ? -1 : 1),
+    );
+    this.rosters.set(
+      mesh,
+      nodes.map((node) => node.id),
+    );
+    return nodes;
+  }
+
   ageOf(node: HeldNode): number {
     return node.age_ms + (this.now() - node.received);
   }
@@ -245,31 +293,80 @@ export class WorldStore {
   private put(row: NodeRow): void {
     const before = this.nodes.get(row.id);
     const received = this.now();
-    this.nodes.set(row.id, { ...row, received });
+    const moved = !before || before.mesh !== row.mesh || before.type !== row.type;
+    if (moved) {
+      if (before) this.unlist(before);
+      this.members.add(row.mesh, row.id);
+      this.types.add(row.type, row.id);
+      this.rosters.delete(row.mesh);
+      this.pending.structure = true;
+    }
+    this.hold({ ...row, received, issue: undefined });
     this.history.add(row, received);
     this.names.set(row.id, row.name);
     if (this.names.size > NAMES_MAX) this.names.delete(this.names.keys().next().value ?? '');
-    if (!before || before.mesh !== row.mesh || before.type !== row.type) this.pending.structure = true;
-    else this.pending.nodes.add(row.id);
+  }
+
+  private hold(node: HeldNode | undefined): void {
+    if (!node) return;
+    const [alert] = this.alertIds.of(node.id);
+    node.issue = alert === undefined ? undefined : this.alerts.get(alert)?.text;
+    this.nodes.set(node.id, node);
+    if (isCalm(healthOf(node))) this.troubled.delete(node.id);
+    else this.troubled.add(node.id);
+    if (!this.pending.structure) this.pending.nodes.add(node.id);
+  }
+
+  private unlist(node: HeldNode): void {
+    this.members.delete(node.mesh, node.id);
+    this.types.delete(node.type, node.id);
+    this.rosters.delete(node.mesh);
   }
 
   private drop(id: string): void {
-    if (!this.nodes.delete(id)) return;
+    const node = this.nodes.get(id);
+    if (!node) return;
+    this.unlist(node);
+    this.nodes.delete(id);
+    this.troubled.delete(id);
     this.history.forget(id);
     this.pending.structure = true;
     this.pending.nodes.delete(id);
   }
 
+  private putAlert(alert: AlertRow): void {
+    this.alerts.set(alert.id, alert);
+    if (!alert.node) return;
+    this.alertIds.add(alert.node, alert.id);
+    this.hold(this.nodes.get(alert.node));
+  }
+
+  private dropAlert(id: string): void {
+    const node = this.alerts.get(id)?.node;
+    this.alerts.delete(id);
+    if (!node) return;
+    this.alertIds.delete(node, id);
+    this.hold(this.nodes.get(node));
+  }
+
   private putLink(link: LinkRow): void {
     const key = linkKey(link);
     this.links.set(key, link);
+    for (const end of [link.a, link.b]) this.linkKeys.add(end, key);
+    if (link.kind === 'delivery') this.deliveries.add(key);
+    if (link.relay) this.relayed.add(key);
+    else this.relayed.delete(key);
     this.pending.links.add(key);
   }
 
   private dropLink(gone: LinkKey): void {
     for (const kind of gone.kind ? [gone.kind] : (['overlay', 'delivery'] as const)) {
       const key = linkKey({ ...gone, kind });
-      if (this.links.delete(key)) this.pending.links.add(key);
+      if (!this.links.delete(key)) continue;
+      for (const end of [gone.a, gone.b]) this.linkKeys.delete(end, key);
+      this.deliveries.delete(key);
+      this.relayed.delete(key);
+      this.pending.links.add(key);
     }
   }
 

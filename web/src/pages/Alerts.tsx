@@ -18,6 +18,7 @@ import { sourceIsUp, worstFirst } from './alertRules';
 import { Remedy } from './VerdictBar';
 
 const HOUR_MS = 3_600_000;
+const ALERTS_SHOWN = 100;
 const BEFORE_MS = 2000; // A death is told some time after it.
 
 export function Alerts({ query }: { query: URLSearchParams }): React.JSX.Element {
@@ -48,10 +49,16 @@ export function Alerts({ query }: { query: URLSearchParams }): React.JSX.Element
         </Empty>
       ) : (
         <ul className="alerts">
-          {alerts.map((alert) => (
+          {alerts.slice(0, ALERTS_SHOWN).map((alert) => (
             <Row key={alert.id} alert={alert} now={now} />
           ))}
         </ul>
+      )}
+      {alerts.length > ALERTS_SHOWN && (
+        <p className="note">
+          These are the worst {ALERTS_SHOWN} of {alerts.length}.{' '}
+          <Link to={href('nodes', '', { state: 'trouble' })}>All nodes that are not well</Link>
+        </p>
       )}
       <Sources />
       <Before />

@@ -13,6 +13,7 @@ import { StateBadge, TypeName } from '../ui/marks';
 import { Table, type Column } from '../ui/Table';
 import { sourceIsUp } from './alertRules';
 import { knownText } from './Nodes';
+import { meshesOf } from './Topology';
 
 export function Cache({ query }: { query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
@@ -22,20 +23,28 @@ export function Cache({ query }: { query: URLSearchParams }): React.JSX.Element 
   const rows = all.filter((node) => passes(node, filter));
   const columns: Column<HeldNode>[] = [
     { key: 'name', name: 'Name', sort: (n) => n.name, cell: (n) => <Link to={href('nodes', n.id)}>{n.name}</Link> },
-    { key: 'mesh', name: 'Mesh', sort: (n) => n.mesh, cell: (n) => n.mesh },
-    { key: 'type', name: 'Type', sort: (n) => n.type, cell: (n) => <TypeName type={n.type} /> },
+    { key: 'mesh', minor: true, name: 'Mesh', sort: (n) => n.mesh, cell: (n) => n.mesh },
+    { key: 'type', minor: true, name: 'Type', sort: (n) => n.type, cell: (n) => <TypeName type={n.type} /> },
     { key: 'state', name: 'State', sort: (n) => healthRank(n), cell: (n) => <StateBadge node={n} /> },
     {
       key: 'asof',
-      name: 'As of',
+      minor: true,
+      name: 'Last update',
       number: true,
       sort: (n) => store.ageOf(n),
       cell: (n) => `${age(store.ageOf(n))} ago`,
     },
-    { key: 'via', name: 'Known by', sort: (n) => n.known_via, cell: (n) => knownText(n) },
-    { key: 'source', name: 'Whose word', sort: (n) => store.nameOf(n.source), cell: (n) => store.nameOf(n.source) },
+    { key: 'via', minor: true, name: 'Learned through', sort: (n) => n.known_via, cell: (n) => knownText(n) },
+    {
+      key: 'source',
+      minor: true,
+      name: 'Reported by',
+      sort: (n) => store.nameOf(n.source),
+      cell: (n) => store.nameOf(n.source),
+    },
     {
       key: 'id',
+      minor: true,
       name: 'Id',
       sort: (n) => n.id,
       cell: (n) => (
@@ -46,6 +55,7 @@ export function Cache({ query }: { query: URLSearchParams }): React.JSX.Element 
     },
     {
       key: 'addrs',
+      minor: true,
       name: 'Addresses',
       cell: (n) => (
         <span className="mono" title={n.addrs.join(', ')}>
@@ -64,7 +74,7 @@ export function Cache({ query }: { query: URLSearchParams }): React.JSX.Element 
         </h1>
         <div className="filters">
           <TextFilter query={query} name="q" label="Find" placeholder="name, id, address" />
-          <Choice query={query} name="mesh" label="Mesh" options={[...store.meshes.keys()].sort()} />
+          <Choice query={query} name="mesh" label="Mesh" options={meshesOf(store)} />
           <Choice query={query} name="state" label="State" options={STATE_CHOICES} />
         </div>
       </div>

@@ -37,7 +37,7 @@ function List({
   error: string | null;
   query: URLSearchParams;
 }): React.JSX.Element {
-  const now = useSeconds();
+  const now = useSeconds() + useWorld().clockAheadMs;
   const text = (query.get('q') ?? '').toLowerCase();
   const rows = (list ?? []).filter((metric) => `${metric.name} ${metric.description}`.toLowerCase().includes(text));
   const columns: Column<MetricSummary>[] = [
@@ -47,15 +47,16 @@ function List({
       sort: (m) => m.name,
       cell: (m) => <Link to={href('charts', '', { metric: m.name })}>{m.name}</Link>,
     },
-    { key: 'description', name: 'What it is', wrap: true, cell: (m) => m.description },
-    { key: 'unit', name: 'Unit', sort: (m) => m.unit, cell: (m) => m.unit },
+    { key: 'description', minor: true, name: 'What it is', wrap: true, cell: (m) => m.description },
+    { key: 'unit', minor: true, name: 'Unit', sort: (m) => m.unit, cell: (m) => m.unit },
     {
       key: 'kind',
+      minor: true,
       name: 'Kind',
       sort: (m) => m.kind,
       cell: (m) => (m.monotonic ? 'grows; shown a second' : m.kind),
     },
-    { key: 'series', name: 'Series', number: true, sort: (m) => m.series, cell: (m) => count(m.series) },
+    { key: 'series', minor: true, name: 'Series', number: true, sort: (m) => m.series, cell: (m) => count(m.series) },
     {
       key: 'last',
       name: 'Last came',
@@ -242,7 +243,7 @@ function One({ name, all, query }: { name: string; all: MetricSummary[]; query: 
                         title="Show or hide this line"
                         onClick={() => toggle(line.name)}
                       >
-                        <Swatch i={i} name={line.name} />
+                        <Swatch i={i} />
                         {line.name || '(not named)'}
                       </button>
                     </td>

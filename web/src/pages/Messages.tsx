@@ -6,24 +6,34 @@ import { bytes, clockMs, microseconds } from '../core/format';
 import { href, useQueryChange } from '../core/route';
 import { useFetched } from '../live/fetched';
 import { useWorld } from '../live/hooks';
+import { isBetween } from '../topology/links';
 import { Choice, TextFilter } from '../ui/fields';
 import { Empty, Problem } from '../ui/Empty';
 import { Link } from '../ui/Link';
+import { OutcomeBadge, PathName } from '../ui/marks';
 import { Table, type Column } from '../ui/Table';
 
-const keyOf = (m: MessageSample): string =>
+export const messageKey = (m: MessageSample): string =>
   `${m.seq ?? ''} ${m.unix_ms} ${m.trace_id} ${m.from} ${m.to} ${m.latency_us}`;
+
+// The samples that the server has kept and those that came since, newest first.
+export function useMessages(): { messages: MessageSample[]; error: string | null } {
+  const store = useWorld();
+  const stored = useFetched<{ messages: MessageSample[] }>('/api/messages?limit=500', 10_000);
+  const messages = useMemo(() => {
+    const seen = new Map<string, MessageSample>();
+    for (const each of [...store.messages, ...(stored.data?.messages ?? [])]) seen.set(messageKey(each), each);
+    return [...seen.values()].sort((a, b) => b.unix_ms - a.unix_ms).slice(0, 1000);
+  }, [store.messages, stored.data]);
+  return { messages, error: stored.error };
+}
 
 export function Messages({ query }: { query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
   const change = useQueryChange();
-  const stored = useFetched<{ messages: MessageSample[] }>('/api/messages?limit=500', 10_000);
+  const { messages: live, error } = useMessages();
   const paused = query.get('paused') === '1';
-  const live = useMemo(() => {
-    const seen = new Map<string, MessageSample>();
-    for (const each of [...store.messages, ...(stored.data?.messages ?? [])]) seen.set(keyOf(each), each);
-    return [...seen.values()].sort((a, b) => b.unix_ms - a.unix_ms).slice(0, 1000);
-  }, [store.messages, stored.data]);
+  const [one, other] = (query.get('between') ?? '').split(',');
   const [frozen, setFrozen] = useState<MessageSample[] | null>(null);
   useEffect(() => setFrozen(paused ? live : null), [paused]);
   const text = (query.get('q') ?? '').toLowerCase();
@@ -31,13 +41,27 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
   const all = paused && frozen ? frozen : live;
   const rows = all.filter(
     (m) =>
+      (!one || !other || isBetween(store, m, one, other)) &&
       (outcome === '' || (outcome === 'failed' ? m.outcome !== 'acknowledged' : m.outcome === outcome)) &&
-      `${store.nameOf(m.from)} ${store.nameOf(m.to)} ${m.name}`.toLowerCase().includes(text),
+      `${store.nameOf(m.from)} ${store.nameOf(m.to)} ${m.name} ${m.path ?? ''}`.toLowerCase().includes(text),
   );
   const columns: Column<MessageSample>[] = [
-    { key: 'when', name: 'When', sort: (m) => m.unix_ms, cell: (m) => clockMs(m.unix_ms) },
+    {
+      key: 'when',
+      name: 'When',
+      sort: (m) => m.unix_ms,
+      cell: (m) =>
+        m.trace_id === '' ? (
+          clockMs(m.unix_ms)
+        ) : (
+          <Link to={href('traces', m.trace_id)} title="Its trace">
+            {clockMs(m.unix_ms)}
+          </Link>
+        ),
+    },
     {
       key: 'from',
+      minor: true,
       name: 'From',
       sort: (m) => m.from,
       cell: (m) => <Link to={href('nodes', m.from)}>{store.nameOf(m.from)}</Link>,
@@ -45,6 +69,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
     { key: 'name', name: 'Addressed to', sort: (m) => m.name, cell: (m) => m.name },
     {
       key: 'to',
+      minor: true,
       name: 'Handled by',
       sort: (m) => m.to,
       cell: (m) => (m.to === '' ? 'nobody' : <Link to={href('nodes', m.to)}>{store.nameOf(m.to)}</Link>),
@@ -53,17 +78,11 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
       key: 'outcome',
       name: 'Outcome',
       sort: (m) => m.outcome,
-      cell: (m) => (
-        <span
-          className={`badge tone-${m.outcome === 'acknowledged' ? 'ok' : m.outcome === 'in_doubt' ? 'warn' : 'bad'}`}
-        >
-          <span aria-hidden="true">{m.outcome === 'acknowledged' ? '●' : m.outcome === 'in_doubt' ? '?' : '✕'}</span>{' '}
-          {m.outcome.replaceAll('_', ' ')}
-        </span>
-      ),
+      cell: (m) => <OutcomeBadge outcome={m.outcome} />,
     },
     {
       key: 'latency',
+      minor: true,
       name: 'Took',
       number: true,
       sort: (m) => m.latency_us,
@@ -71,23 +90,18 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
     },
     {
       key: 'bytes',
+      minor: true,
       name: 'Size',
       number: true,
       sort: (m) => m.bytes ?? -1,
       cell: (m) => (m.bytes === null ? '–' : bytes(m.bytes)),
     },
-    { key: 'path', name: 'Path', sort: (m) => m.path ?? '', cell: (m) => m.path ?? '–' },
     {
-      key: 'trace',
-      name: 'Trace',
-      cell: (m) =>
-        m.trace_id === '' ? (
-          '–'
-        ) : (
-          <Link to={href('traces', m.trace_id)}>
-            <span className="mono">{m.trace_id.slice(0, 8)}</span>
-          </Link>
-        ),
+      key: 'path',
+      minor: true,
+      name: 'Path',
+      sort: (m) => m.path ?? '',
+      cell: (m) => <PathName path={m.path ?? '–'} />,
     },
   ];
   return (
@@ -97,7 +111,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
           Messages <small>a sample</small>
         </h1>
         <div className="filters">
-          <TextFilter query={query} name="q" label="Find" placeholder="from, to, name" />
+          <TextFilter query={query} name="q" label="Find" placeholder="node, name, path" />
           <Choice
             query={query}
             name="outcome"
@@ -116,7 +130,13 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
           </button>
         </div>
       </div>
-      {stored.error && <Problem error={stored.error} />}
+      {one && other && (
+        <p className="banner then">
+          Only between <b>{store.nameOf(one)}</b> and <b>{store.nameOf(other)}</b>.{' '}
+          <Link to={href('messages')}>Show all</Link>
+        </p>
+      )}
+      {error && <Problem error={error} />}
       {rows.length === 0 ? (
         <Empty>
           {all.length === 0
@@ -124,7 +144,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
             : 'No message fits these filters.'}
         </Empty>
       ) : (
-        <Table label="Messages" columns={columns} rows={rows} keyOf={keyOf} query={query} first="-when" tall />
+        <Table label="Messages" columns={columns} rows={rows} keyOf={messageKey} query={query} first="-when" tall />
       )}
     </section>
   );

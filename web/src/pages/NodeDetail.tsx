@@ -6,16 +6,18 @@ import { age, count, dateAndClock, duration, microseconds, perSecond } from '../
 import { href } from '../core/route';
 import { useFetched } from '../live/fetched';
 import { useSeconds, useWorld } from '../live/hooks';
+import { useOverlay } from '../live/overlay';
 import type { HeldNode, WorldStore } from '../live/store';
-import { LINK_WORDS, lookOf } from '../topology/looks';
+import { pairOf, pathText } from '../topology/links';
+import { LINKS, roleOf } from '../topology/looks';
 import { Empty, Problem } from '../ui/Empty';
 import { Link } from '../ui/Link';
 import { Scroll } from '../ui/Scroll';
-import { StateBadge, TypeName } from '../ui/marks';
+import { PathName, StateBadge, TypeName } from '../ui/marks';
 import { NodeActions } from './Actions';
 import { Figures, Ledger, Log, Spans } from './NodeParts';
 import { Loads, Story } from './NodeStory';
-import { Paths } from './NodePaths';
+import { natText, Paths } from './NodePaths';
 import { Budget, knownText } from './Nodes';
 
 export function NodeDetail({ id }: { id: string }): React.JSX.Element {
@@ -23,7 +25,8 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
   const now = useSeconds();
   const detail = useFetched<Detail>(`/api/nodes/${encodeURIComponent(id)}`, 3000);
   const node = store.nodes.get(id) ?? [...store.nodes.values()].find((each) => each.name === id);
-  const row = node ?? (detail.data ? { ...detail.data, received: performance.now() } : undefined);
+  const row = node ?? (detail.data ? { ...detail.data, received: performance.now(), issue: undefined } : undefined);
+  const lacking = useOverlay(store, { node: row?.id ?? null });
   const state = `${row?.state} ${row?.process}`;
   useEffect(() => detail.again(), [state]); // What was told of it before is over.
   if (!row) {
@@ -47,7 +50,7 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
           {row.name} <StateBadge node={row} />
         </h1>
         <div className="filters">
-          <Link to={href('topology', '', { node: row.id })}>In the topology</Link>
+          <Link to={href('topology', '', { node: row.id, mesh: row.mesh })}>In the topology</Link>
           <Link to={href('timeline', '', { node: row.id })}>Timeline</Link>
           <Link to={href('boot', '', { node: row.name })}>Boot</Link>
         </div>
@@ -58,6 +61,11 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
         {detail.error && (
           <section className="whole">
             <Problem error={detail.error} />
+          </section>
+        )}
+        {lacking && (
+          <section className="whole">
+            <Problem error={lacking} />
           </section>
         )}
         <Loads row={row} store={store} />
@@ -114,6 +122,14 @@ function Facts({
             </div>
           ))}
         </dd>
+        <dt>NAT</dt>
+        <dd>{detail ? natText(detail.network) : '…'}</dd>
+        {detail?.network?.relays?.map(({ url, state }) => [
+          <dt key={url}>relay</dt>,
+          <dd key={`${url}:`}>
+            {url}, {state}
+          </dd>,
+        ])}
         <dt>CPU</dt>
         <dd>
           <Budget store={store} node={row} what="cpu" />
@@ -132,11 +148,11 @@ function Facts({
           {dateAndClock(row.started_unix_ms)} ({duration(now + store.clockAheadMs - row.started_unix_ms)} ago, by its
           own clock)
         </dd>
-        <dt>last word</dt>
+        <dt>last update</dt>
         <dd>{age(store.ageOf(row))} ago</dd>
-        <dt>known by</dt>
+        <dt>learned through</dt>
         <dd>
-          {knownText(row)}; source: {store.nameOf(row.source)}
+          {knownText(row)}, reported by {store.nameOf(row.source)}
         </dd>
         {row.process && (
           <>
@@ -149,7 +165,7 @@ function Facts({
         )}
         {row.suspected_by.length > 0 && (
           <>
-            <dt>{row.state === 'dead' ? 'dead by the word of' : 'suspected by'}</dt>
+            <dt>{row.state === 'dead' ? 'declared dead by' : 'suspected by'}</dt>
             <dd>{row.suspected_by.map((who) => store.nodes.get(who)?.name ?? who.slice(0, 10)).join(', ')}</dd>
           </>
         )}
@@ -168,24 +184,22 @@ function Links({
   detail: Detail | undefined;
 }): React.JSX.Element {
   const told = new Map((detail?.status?.neighbors ?? []).map((each) => [each.id, each]));
-  const links = [...store.links.values()].filter(
-    (link) => link.kind === 'overlay' && (link.a === row.id || link.b === row.id),
-  );
+  const links = store.linksOf(row.id).filter((link) => link.kind === 'overlay');
   return (
     <section>
       <h2>
         Neighbours <small>{links.length}</small>
       </h2>
       {links.length === 0 ? (
-        <p>None: nobody says to be its neighbour.</p>
+        <p>No node lists it as a neighbour.</p>
       ) : (
         <Scroll label="Table of neighbours">
           <table className="plain">
             <thead>
               <tr>
                 <th scope="col">Node</th>
-                <th scope="col">Link</th>
-                <th scope="col">Way</th>
+                <th scope="col">Role</th>
+                <th scope="col">Path</th>
                 <th scope="col" className="number">
                   Round trip
                 </th>
@@ -203,8 +217,14 @@ function Links({
                     <td>
                       <Link to={href('nodes', other)}>{store.nodes.get(other)?.name ?? other.slice(0, 10)}</Link>
                     </td>
-                    <td className="wrap">{LINK_WORDS[lookOf(link)]}</td>
-                    <td className="mono">{more?.remote ?? '–'}</td>
+                    <td>
+                      <Link to={href('paths', '', { mesh: row.mesh, link: pairOf(link) })}>
+                        {LINKS[roleOf(link)].words}
+                      </Link>
+                    </td>
+                    <td>
+                      <PathName path={more?.remote ?? pathText(link)} />
+                    </td>
                     <td className="number">{more ? microseconds(more.rtt_us) : '–'}</td>
                     <td className="number">{more ? duration(more.silence_ms) : '–'}</td>
                   </tr>

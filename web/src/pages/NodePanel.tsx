@@ -1,14 +1,33 @@
-// The selected node beside the topology: the same as under the pointer, with its neighbours and the way to its page.
+// The selected node beside the topology: the same as under the pointer, with its links and the way to its page.
 
-import { perSecond } from '../core/format';
-import { href } from '../core/route';
+import { microseconds, perSecond } from '../core/format';
+import { href, useQueryChange } from '../core/route';
 import { useWorld } from '../live/hooks';
-import type { WorldStore } from '../live/store';
-import { NodeTip } from '../topology/NodeTip';
-import { lookOf, LINK_WORDS } from '../topology/looks';
+import { linkKey, type WorldStore } from '../live/store';
+import { otherEnd, pairOf, shownAs } from '../topology/links';
+import { LINKS } from '../topology/looks';
+import { NodeFacts } from '../topology/Tip';
 import { Link } from '../ui/Link';
-import { TypeMark } from '../ui/marks';
 import { NodeActions } from './Actions';
+
+export function Panel({
+  label,
+  onClose,
+  children,
+}: {
+  label: string;
+  onClose: () => void;
+  children: React.ReactNode;
+}): React.JSX.Element {
+  return (
+    <aside className="panel node-panel" aria-label={label}>
+      <button type="button" className="close" onClick={onClose} aria-label="Close">
+        ✕
+      </button>
+      {children}
+    </aside>
+  );
+}
 
 export function NodePanel({
   id,
@@ -20,43 +39,42 @@ export function NodePanel({
   onClose: () => void;
 }): React.JSX.Element {
   const present = useWorld();
+  const change = useQueryChange();
   const node = store.nodes.get(id);
-  const links = [...store.links.values()].filter((link) => link.a === id || link.b === id);
+  const links = store
+    .linksOf(id)
+    .sort((x, y) => (store.nameOf(otherEnd(x, id)) < store.nameOf(otherEnd(y, id)) ? -1 : 1));
   return (
-    <aside className="panel node-panel" aria-label="Selected node">
-      <button type="button" className="close" onClick={onClose} aria-label="Let go of the node">
-        ✕
-      </button>
-      {node ? <NodeTip node={node} store={store} /> : <p>This node is not known any more.</p>}
+    <Panel label="Selected node" onClose={onClose}>
+      {node ? <NodeFacts node={node} store={store} /> : <p className="subject">This node is not known any more.</p>}
       {node && store === present && <NodeActions key={id} node={node} />}
-      <p>
-        <Link to={href('nodes', id)}>All of it</Link> ·{' '}
-        <Link to={href('timeline', '', { node: id })}>Its timeline</Link>
+      <p className="ways">
+        <Link to={href('nodes', id)}>Details</Link>
+        <Link to={href('timeline', '', { node: id })}>Timeline</Link>
+        <Link to={href('messages', '', { q: store.nameOf(id) })}>Messages</Link>
       </p>
       <h2>
         Links <small>{links.length}</small>
       </h2>
       <ul className="links">
-        {links.map((link) => {
-          const other = store.nodes.get(link.a === id ? link.b : link.a);
-          return (
-            <li key={`${link.a}${link.b}${link.kind}`}>
-              {other && <TypeMark type={other.type} />}{' '}
-              <Link to={href('topology', '', { node: other?.id ?? null })}>
-                {other?.name ?? (link.a === id ? link.b : link.a).slice(0, 10)}
-              </Link>
-              <small>
-                {' '}
-                {link.kind !== 'delivery'
-                  ? LINK_WORDS[lookOf(link)]
-                  : link.rate === undefined
-                    ? 'messages'
-                    : perSecond(link.rate, 'messages')}
-              </small>
-            </li>
-          );
-        })}
+        {links.map((link) => (
+          <li key={linkKey(link)}>
+            <button
+              type="button"
+              className="as-link"
+              onClick={() => change({ link: pairOf(link), node: null }, 'push')}
+            >
+              {store.nameOf(otherEnd(link, id))}
+            </button>
+            <small>
+              {link.kind === 'delivery'
+                ? perSecond(link.rate ?? 0, 'traced messages')
+                : LINKS[shownAs(store, link)].words}
+              {link.rtt_us !== undefined && `, ${microseconds(link.rtt_us)}`}
+            </small>
+          </li>
+        ))}
       </ul>
-    </aside>
+    </Panel>
   );
 }

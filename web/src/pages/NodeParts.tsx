@@ -17,7 +17,7 @@ export function Ledger({ ledger }: { ledger: NonNullable<Detail['ledger']> }): R
   return (
     <details className="part">
       <summary>
-        Ledger <small>what lives in it{broken > 0 ? `; ${broken} laws are broken` : ''}</small>
+        Ledger <small>what lives in it{broken > 0 ? `; ${broken} limits are exceeded` : ''}</small>
       </summary>
       <PlainTable
         label="Table of the ledger"
@@ -30,12 +30,12 @@ export function Ledger({ ledger }: { ledger: NonNullable<Detail['ledger']> }): R
           { name: 'Born', number: true, cell: (each) => count(each.born) },
           { name: 'Oldest', number: true, cell: (each) => (each.oldest_ms === null ? '–' : duration(each.oldest_ms)) },
           {
-            name: 'Law',
+            name: 'Within it',
             cell: (each) =>
               each.state === 'broken' ? (
-                <span className="badge tone-bad">✕ broken: {each.law}</span>
+                <span className="badge tone-bad">✕ no: {each.law}</span>
               ) : each.state === 'ok' ? (
-                'kept'
+                'yes'
               ) : (
                 '–'
               ),

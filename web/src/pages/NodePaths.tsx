@@ -1,8 +1,21 @@
 // By which ways another node reaches this one, which of them it uses, and what became of the rest.
 
-import type { Why, WhyPath } from '../core/contract';
+import type { Network, Why, WhyPath } from '../core/contract';
 import { duration, microseconds } from '../core/format';
 import { PlainTable } from '../ui/PlainTable';
+
+const NATS: Record<string, string> = {
+  none: 'none',
+  'endpoint-independent': 'yes; all peers see the same port',
+  counted: 'yes; each peer sees the next port',
+  random: 'yes; each peer sees a random port',
+};
+
+export function natText(network: Network | null | undefined): string {
+  if (!network) return 'not known: the node cannot be asked from here';
+  const forwarded = network.port_mapping ? `; its router forwards ${network.port_mapping.addr}` : '';
+  return (NATS[network.nat ?? ''] ?? 'not known yet') + forwarded;
+}
 
 function stateOf(path: WhyPath): string {
   if (path.guess === 'running') return 'being guessed';
@@ -29,7 +42,7 @@ export function Paths({ why }: { why: Why }): React.JSX.Element {
           rows={why.paths}
           keyOf={(each) => each.way}
           columns={[
-            { name: 'Way', mono: true, cell: (each) => each.way },
+            { name: 'Path', mono: true, cell: (each) => each.way },
             { name: 'State', cell: stateOf },
             { name: 'Round trip', number: true, cell: roundTrip },
           ]}
@@ -44,7 +57,7 @@ export function Paths({ why }: { why: Why }): React.JSX.Element {
             { name: 'Address', mono: true, cell: (each) => each.addr },
             { name: 'From', cell: (each) => each.source },
             {
-              name: 'Came of it',
+              name: 'Result',
               cell: (each) =>
                 (each.fate?.replaceAll('_', ' ') ?? '–') +
                 (each.worked_ago_ms === undefined ? '' : `, worked ${duration(each.worked_ago_ms)} ago`),

@@ -14,6 +14,11 @@ export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; l
   return (
     <section className="whole">
       <h2>What happened {why?.by && <small>as {why.by} tells it</small>}</h2>
+      {row.issue && row.ended === null && (
+        <p className="said">
+          <b>{row.issue}</b>
+        </p>
+      )}
       {row.ended !== null && <p className="said">Its process ended: {row.ended}.</p>}
       {why?.verdict && <p className="said">{why.verdict}.</p>}
       {!why && (
@@ -98,10 +103,10 @@ export function Loads({ row, store }: { row: HeldNode; store: WorldStore }): Rea
   return (
     <section className="whole">
       <h2>
-        Load <small>by its own word; dashed: its budget</small>
+        Load <small>as it reports; dashed: its budget</small>
       </h2>
       {points.length < 2 ? (
-        <p>It has not said it twice yet.</p>
+        <p>It has reported its load only once so far.</p>
       ) : (
         <div className="loads">
           {charts.map(({ title, unit, value, budget, limits, data }) => (

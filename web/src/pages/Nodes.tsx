@@ -6,21 +6,21 @@ import { age, kib, millicores, ofBudget, perSecond } from '../core/format';
 import { href, useQueryChange } from '../core/route';
 import { useSeconds, useWorld } from '../live/hooks';
 import type { HeldNode, WorldStore } from '../live/store';
-import { healthRank } from '../topology/looks';
+import { FULL_NODES_MAX } from '../topology/cards/cardLayout';
+import { useMessageRates } from '../topology/cards/messageRates';
+import { cardClass, NodeCard } from '../topology/cards/NodeCard';
+import { standingOf } from '../topology/links';
+import { healthRank, runs } from '../topology/looks';
 import { Choice, TextFilter } from '../ui/fields';
 import { Empty } from '../ui/Empty';
 import { Link } from '../ui/Link';
-import { StateBadge, TypeName } from '../ui/marks';
+import { Badge, StateBadge, TypeName } from '../ui/marks';
 import { withCode } from '../ui/Shell';
 import { Sparkline } from '../ui/Sparkline';
-import { Table, useSorted, type Column } from '../ui/Table';
+import { sortedRows, Table, type Column } from '../ui/Table';
 import { useActionBar } from './Actions';
 import { BootstrapDialog, SpawnDialog } from './Spawn';
-
-// What does not run has no rate and no peers, whatever it said last.
-function runs(node: HeldNode): boolean {
-  return node.state === 'member' || node.state === 'suspected';
-}
+import { meshesOf } from './Topology';
 
 export function Budget({
   store,
@@ -37,6 +37,7 @@ export function Budget({
   const text = cpu ? millicores : kib;
   const values = store.history.of(node.id).map((point) => (cpu ? point.cpu : point.memory));
   const over = budget > 0 && used > budget;
+  if (!runs(node)) return <>–</>;
   return (
     <span className="budget">
       <Sparkline
@@ -53,7 +54,12 @@ export function Budget({
 }
 
 export function knownText(node: HeldNode): string {
-  const via: Record<string, string> = { self: 'itself', gossip: 'gossip', sync: 'exchange', watch: 'watch' };
+  const via: Record<string, string> = {
+    self: 'its own report',
+    gossip: 'gossip',
+    sync: 'comparing directories',
+    watch: 'a gateway',
+  };
   return via[node.known_via] ?? node.known_via;
 }
 
@@ -61,28 +67,39 @@ function columnsOf(store: WorldStore): Column<HeldNode>[] {
   const part = (used: number, budget: number): number => (budget > 0 ? used / budget : -1);
   return [
     { key: 'name', name: 'Name', sort: (n) => n.name, cell: (n) => <Link to={href('nodes', n.id)}>{n.name}</Link> },
-    { key: 'type', name: 'Type', sort: (n) => n.type, cell: (n) => <TypeName type={n.type} /> },
-    { key: 'mesh', name: 'Mesh', sort: (n) => n.mesh, cell: (n) => n.mesh },
+    { key: 'type', minor: true, name: 'Type', sort: (n) => n.type, cell: (n) => <TypeName type={n.type} /> },
     {
       key: 'state',
       name: 'State',
       sort: (n) => healthRank(n),
-      cell: (n) => <StateBadge node={n} />,
+      cell: (n) => (
+        <span title={n.issue}>
+          <StateBadge node={n} />{' '}
+          {store.hurtNodes.has(n.id) && (
+            <Badge tone="fault" sign="↯">
+              fault
+            </Badge>
+          )}
+        </span>
+      ),
     },
     {
       key: 'cpu',
+      minor: true,
       name: 'CPU / budget',
       sort: (n) => part(n.cpu_millicores, n.cpu_budget_millicores),
       cell: (n) => <Budget store={store} node={n} what="cpu" />,
     },
     {
       key: 'memory',
+      minor: true,
       name: 'Memory / budget',
       sort: (n) => part(n.memory_kib, n.memory_budget_kib),
       cell: (n) => <Budget store={store} node={n} what="memory" />,
     },
     {
       key: 'rate',
+      minor: true,
       name: 'Gossip',
       number: true,
       sort: (n) => store.history.rate(n.id) ?? -1,
@@ -93,19 +110,34 @@ function columnsOf(store: WorldStore): Column<HeldNode>[] {
     },
     {
       key: 'peers',
-      name: 'Peers',
+      minor: true,
+      name: 'Neighbours',
       number: true,
       sort: (n) => (runs(n) ? n.peers : -1),
-      cell: (n) => (runs(n) ? n.peers : '–'),
+      cell: (n) => {
+        const { relayed } = standingOf(store, n.id);
+        return !runs(n) ? (
+          '–'
+        ) : relayed === 0 ? (
+          n.peers
+        ) : (
+          <>
+            <Badge tone="relay" sign="⇄">
+              {relayed} relayed
+            </Badge>{' '}
+            {n.peers}
+          </>
+        );
+      },
     },
     {
       key: 'age',
-      name: 'Heard',
+      minor: true,
+      name: 'Last update',
       number: true,
       sort: (n) => store.ageOf(n),
       cell: (n) => `${age(store.ageOf(n))} ago`,
     },
-    { key: 'via', name: 'Known by', sort: (n) => n.known_via, cell: (n) => knownText(n) },
   ];
 }
 
@@ -117,8 +149,8 @@ export function Nodes({ query }: { query: URLSearchParams }): React.JSX.Element 
   const [said, setSaid] = useState('');
   const why = useActionBar(null);
   const filter = filterOf(query);
-  const all = [...store.nodes.values()];
-  const rows = all.filter((node) => passes(node, filter)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const all = meshesOf(store).flatMap((mesh) => store.nodesOf(mesh));
+  const rows = all.filter((node) => passes(node, filter));
   const columns = columnsOf(store);
   const cards = query.get('view') === 'cards';
   const done = (text: string): void => {
@@ -133,8 +165,8 @@ export function Nodes({ query }: { query: URLSearchParams }): React.JSX.Element 
         </h1>
         <div className="filters">
           <TextFilter query={query} name="q" label="Find" placeholder="name, id, address" />
-          <Choice query={query} name="mesh" label="Mesh" options={[...store.meshes.keys()].sort()} />
-          <Choice query={query} name="type" label="Type" options={[...new Set(all.map((node) => node.type))].sort()} />
+          <Choice query={query} name="mesh" label="Mesh" options={meshesOf(store)} />
+          <Choice query={query} name="type" label="Type" options={store.types.keys().sort()} />
           <Choice query={query} name="state" label="State" options={STATE_CHOICES} />
           <button
             type="button"
@@ -199,34 +231,25 @@ function Cards({
   rows: HeldNode[];
   order: string;
 }): React.JSX.Element {
-  const sorted = useSorted({ columns, rows, keyOf: (node) => node.id }, order);
-  const nodes = sorted.getRowModel().rows.slice(0, CARDS_MAX);
+  const messagesOf = useMessageRates(store.nodes.size <= FULL_NODES_MAX ? '' : null);
+  const nodes = sortedRows(rows, columns, order).slice(0, CARDS_MAX);
   return (
     <>
       <ul className="cards">
-        {nodes.map(({ original: node }) => (
-          <li key={node.id} className="card">
-            <h2>
-              <Link to={href('nodes', node.id)}>{node.name}</Link>
-            </h2>
-            <div className="row">
-              <TypeName type={node.type} />
-              <StateBadge node={node} />
-            </div>
-            <div className="row">
-              <span>CPU</span>
-              <Budget store={store} node={node} what="cpu" />
-            </div>
-            <div className="row">
-              <span>Memory</span>
-              <Budget store={store} node={node} what="memory" />
-            </div>
-            <div className="row">
-              <span>{node.peers} peers</span>
-              <span>
-                {age(store.ageOf(node))} ago, {knownText(node)}
-              </span>
-            </div>
+        {nodes.map((node) => (
+          <li key={node.id} className={cardClass(node, store)}>
+            <NodeCard
+              node={node}
+              store={store}
+              full
+              withMesh
+              messages={messagesOf(node.id)}
+              title={(name) => (
+                <Link className="card-name" to={href('nodes', node.id)}>
+                  {name}
+                </Link>
+              )}
+            />
           </li>
         ))}
       </ul>

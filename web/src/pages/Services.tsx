@@ -24,9 +24,10 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
     { key: 'from', name: 'Caller', sort: (c) => c.from, cell: (c) => c.from },
     { key: 'to', name: 'Called', sort: (c) => c.to, cell: (c) => c.to },
     { key: 'rate', name: 'Calls', number: true, sort: (c) => c.count, cell: (c) => perSecond(c.count / since) },
-    { key: 'count', name: 'All', number: true, sort: (c) => c.count, cell: (c) => count(c.count) },
+    { key: 'count', minor: true, name: 'All', number: true, sort: (c) => c.count, cell: (c) => count(c.count) },
     {
       key: 'errors',
+      minor: true,
       name: 'Failed',
       number: true,
       sort: (c) => c.errors,
@@ -39,8 +40,8 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
           </span>
         ),
     },
-    { key: 'p50', name: 'p50', number: true, sort: (c) => c.p50_us, cell: (c) => microseconds(c.p50_us) },
-    { key: 'p99', name: 'p99', number: true, sort: (c) => c.p99_us, cell: (c) => microseconds(c.p99_us) },
+    { key: 'p50', minor: true, name: 'p50', number: true, sort: (c) => c.p50_us, cell: (c) => microseconds(c.p50_us) },
+    { key: 'p99', minor: true, name: 'p99', number: true, sort: (c) => c.p99_us, cell: (c) => microseconds(c.p99_us) },
   ];
   return (
     <section className="page" aria-labelledby="title">

@@ -125,7 +125,7 @@ export function SpawnDialog({ onClose }: { onClose: (said: string) => void }): R
           failure={failure}
           inputMode="numeric"
           pattern="[0-9]*"
-          placeholder="of the program"
+          placeholder="default"
         />
         <Field
           name="memory_kib"
@@ -135,7 +135,7 @@ export function SpawnDialog({ onClose }: { onClose: (said: string) => void }): R
           failure={failure}
           inputMode="numeric"
           pattern="[0-9]*"
-          placeholder="of the program"
+          placeholder="default"
         />
         <div className="buttons wide">
           {failure && !known && (

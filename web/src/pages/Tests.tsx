@@ -46,7 +46,7 @@ export function Tests(): React.JSX.Element {
   };
   const columns: Column<Row>[] = [
     { key: 'name', name: 'Test', cell: (row) => <b>{row.name}</b> },
-    { key: 'summary', name: 'What it shows', wrap: true, cell: (row) => row.summary },
+    { key: 'summary', minor: true, name: 'What it shows', wrap: true, cell: (row) => row.summary },
     {
       key: 'last',
       name: 'Last outcome',
@@ -55,6 +55,7 @@ export function Tests(): React.JSX.Element {
     },
     {
       key: 'why',
+      minor: true,
       name: 'When, and why',
       wrap: true,
       cell: ({ runs: [newest] }) =>
@@ -64,11 +65,12 @@ export function Tests(): React.JSX.Element {
     },
     {
       key: 'took',
+      minor: true,
       name: 'Took',
       number: true,
       cell: ({ runs }) => duration(runs.find((each) => each.took_ms !== null)?.took_ms ?? NaN),
     },
-    { key: 'runs', name: 'Runs', cell: (row) => <Runs runs={row.runs} /> },
+    { key: 'runs', minor: true, name: 'Runs', cell: (row) => <Runs runs={row.runs} /> },
     {
       key: 'run',
       name: 'Run it',

@@ -1,21 +1,24 @@
 // What happened, newest first; and, for a moment of the last hour, how the fabric looked then.
 
-import { useEffect, useMemo, useRef, useState } from 'react';
+import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { getJson, messageOf, withParameters } from '../core/api';
 import type { TimelineEvent } from '../core/contract';
-import { clock, clockMs, dateAndClock } from '../core/format';
-import { href, useQueryChange } from '../core/route';
+import { clock, clockMs, dateAndClock, someOf } from '../core/format';
+import { href, navigate, useQueryChange } from '../core/route';
 import { useFetched } from '../live/fetched';
 import { useSeconds, useWorld } from '../live/hooks';
 import { mergedEvents } from '../live/store';
-import { TopologyCanvas } from '../topology/Canvas';
-import { HEALTH_WORDS, healthOf } from '../topology/looks';
+import { Graph } from '../topology/graph/Graph';
+import { levelFor } from '../topology/level';
+import { pairOf } from '../topology/links';
+import { HEALTH, healthOf } from '../topology/looks';
+import { worstNodes } from '../topology/meshes/census';
+import { MeshTiles } from '../topology/meshes/MeshTiles';
 import { Choice, TextFilter, Toggle } from '../ui/fields';
 import { Empty, Problem } from '../ui/Empty';
 import { Link } from '../ui/Link';
-import { useThemeKey } from '../ui/Shell';
 import { Table, type Column } from '../ui/Table';
-import { usePast } from './Topology';
+import { meshesOf, usePast } from './Topology';
 
 const HOUR_MS = 3_600_000;
 const STEP_MS = 1000;
@@ -34,6 +37,7 @@ export const KINDS = [
   'unlisted',
   'link_up',
   'link_down',
+  'path',
   'expelled',
   'spawn',
   'ready',
@@ -63,6 +67,7 @@ const SIGN: Record<string, [string, string]> = {
   unlisted: ['?', 'quiet'],
   link_up: ['↔', 'info'],
   link_down: ['≁', 'quiet'],
+  path: ['⇄', 'relay'],
   spawn: ['▸', 'info'],
   kill: ['✕', 'warn'],
   ended: ['■', 'quiet'],
@@ -207,9 +212,10 @@ export function Timeline({ query }: { query: URLSearchParams }): React.JSX.Eleme
         </button>
       ),
     },
-    { key: 'kind', name: 'What', cell: (e) => <KindBadge kind={e.kind} /> },
+    { key: 'kind', minor: true, name: 'Kind', cell: (e) => <KindBadge kind={e.kind} /> },
     {
       key: 'node',
+      minor: true,
       name: 'Node',
       cell: (e) =>
         e.node === '' ? (
@@ -222,14 +228,22 @@ export function Timeline({ query }: { query: URLSearchParams }): React.JSX.Eleme
     },
     {
       key: 'text',
-      name: 'Told',
+      name: 'What happened',
       wrap: true,
-      cell: (e) => (isFault(e) ? <Link to={href('chaos', '', { at: String(e.unix_ms) })}>{e.text}</Link> : e.text),
+      cell: (e) =>
+        isFault(e) ? (
+          <Link to={href('chaos', '', { at: String(e.unix_ms) })}>{e.text}</Link>
+        ) : e.kind === 'path' ? (
+          <Link to={href('paths', '', { mesh: e.mesh, link: pairOf({ a: e.node, b: e.who[0] ?? '' }) })}>{e.text}</Link>
+        ) : (
+          e.text
+        ),
     },
     {
-      key: 'who', // Of a fault these are its other targets, which the text names.
-      name: 'Who says so',
-      cell: (e) => (isFault(e) ? '–' : e.who.map((id) => store.nameOf(id)).join(', ') || '–'),
+      key: 'who',
+      minor: true, // Of a fault these are its other targets, which the text names.
+      name: 'Reported by',
+      cell: (e) => (isFault(e) || e.kind === 'path' ? '–' : e.who.map((id) => store.nameOf(id)).join(', ') || '–'),
     },
   ];
   return (
@@ -246,7 +260,7 @@ export function Timeline({ query }: { query: URLSearchParams }): React.JSX.Eleme
               (kind) => [kind, kind.replaceAll('_', ' ')] as const,
             )}
           />
-          <Choice query={query} name="mesh" label="Mesh" options={[...store.meshes.keys()].sort()} />
+          <Choice query={query} name="mesh" label="Mesh" options={meshesOf(store)} />
           <TextFilter query={query} name="node" label="Node" placeholder="name or id" />
           <Toggle query={query} name="links" label="Links" />
           <button
@@ -366,44 +380,44 @@ function Scrubber({ at, events }: { at: string | null; events: readonly Timeline
   );
 }
 
+const everyone = (): boolean => true;
+
 function Then({ at }: { at: string }): React.JSX.Element {
-  const theme = useThemeKey();
-  const change = useQueryChange();
   const { store, error } = usePast(at);
-  const [selected, setSelected] = useState<string | null>(null);
-  const everyone = useMemo(() => () => true, []);
-  const ill = [...(store?.nodes.values() ?? [])].filter((node) => !['well', 'left'].includes(healthOf(node)));
+  const [selected, onSelect] = useState<string | null>(null);
+  const meshHref = useCallback(
+    (mesh: string, node?: string) => href('topology', '', { at, mesh, node: node ?? null }),
+    [at],
+  );
+  const ill = store ? worstNodes(store, '').map((node) => `${node.name} ${HEALTH[healthOf(node)].words}`) : [];
+  const onSelectLink = (link: string): void => navigate(href('topology', '', { at, link }));
+  const view = store &&
+    store.nodes.size > 0 && {
+      store,
+      meshes: meshesOf(store),
+      shown: everyone,
+      selected,
+      selectedLink: null,
+      onSelect,
+      onSelectLink,
+      meshHref,
+    };
   return (
     <div className="then-stage" role="group" aria-label={`The fabric at ${dateAndClock(Number(at))}`}>
       <p>
-        At {clock(Number(at))}
-        {!store || store.nodes.size === 0
-          ? '…'
-          : ill.length === 0
-            ? ' nothing was wrong with any node.'
-            : `: ${ill
-                .slice(0, 3)
-                .map((node) => `${node.name} ${HEALTH_WORDS[healthOf(node)]}`)
-                .join(', ')}${ill.length > 3 ? ` and ${ill.length - 3} more` : ''}.`}
+        <Link to={href('topology', '', { at })}>At {clock(Number(at))}</Link>
+        {!view ? '…' : ill.length === 0 ? ' nothing was wrong with any node.' : `: ${someOf(ill, 3)}.`}
       </p>
       {error && <Problem error={error} />}
-      {store && store.nodes.size === 0 && (
+      {store && !view && (
         <Empty>Of that moment nothing is known: the console did not run, or it is over an hour ago.</Empty>
       )}
-      {store && store.nodes.size > 0 && (
-        <TopologyCanvas
-          store={store}
-          shown={everyone}
-          selected={selected}
-          follow={false}
-          camera={null}
-          theme={theme}
-          label={`${store.nodes.size} nodes at ${dateAndClock(Number(at))}`}
-          onSelect={setSelected}
-          onOpen={(id) => change({ node: id })}
-          onCamera={() => undefined}
-        />
-      )}
+      {view &&
+        (levelFor(view.store.nodes.size, view.meshes.length, null) === 'meshes' ? (
+          <MeshTiles {...view} />
+        ) : (
+          <Graph {...view} camera={null} onCamera={() => undefined} />
+        ))}
     </div>
   );
 }

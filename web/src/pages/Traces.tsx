@@ -3,7 +3,7 @@
 import { useState } from 'react';
 import type { Trace, TraceSummary } from '../core/contract';
 import { withParameters } from '../core/api';
-import { clockMs, dateAndClock, nanoseconds } from '../core/format';
+import { byName, clockMs, dateAndClock, nanoseconds } from '../core/format';
 import { jaegerTrace, traceIdOf } from '../core/jaeger';
 import { href, navigate } from '../core/route';
 import { useFetched } from '../live/fetched';
@@ -18,18 +18,24 @@ import { Table, type Column } from '../ui/Table';
 const NO_TELEMETRY =
   'No trace fits. Nodes of `grapevine up` send theirs here; others with `OTEL_EXPORTER_OTLP_ENDPOINT`. Make one: `grapevine ping NAME`.';
 const COLUMNS: Column<TraceSummary>[] = [
-  { key: 'when', name: 'Began', sort: (t) => t.start_unix_us, cell: (t) => clockMs(t.start_unix_us / 1000) },
+  {
+    key: 'when',
+    minor: true,
+    name: 'Began',
+    sort: (t) => t.start_unix_us,
+    cell: (t) => clockMs(t.start_unix_us / 1000),
+  },
   {
     key: 'name',
     name: 'Name',
     sort: (t) => t.name,
     cell: (t) => <Link to={href('traces', t.trace_id)}>{t.name || '(its root did not come)'}</Link>,
   },
-  { key: 'service', name: 'Type', sort: (t) => t.service, cell: (t) => <TypeName type={t.service} /> },
-  { key: 'node', name: 'Node', sort: (t) => t.node, cell: (t) => t.node },
+  { key: 'service', minor: true, name: 'Type', sort: (t) => t.service, cell: (t) => <TypeName type={t.service} /> },
+  { key: 'node', minor: true, name: 'Node', sort: (t) => t.node, cell: (t) => t.node },
   { key: 'took', name: 'Took', number: true, sort: (t) => t.duration_ns, cell: (t) => nanoseconds(t.duration_ns) },
-  { key: 'spans', name: 'Spans', number: true, sort: (t) => t.spans, cell: (t) => t.spans },
-  { key: 'nodes', name: 'Nodes', number: true, sort: (t) => t.resources, cell: (t) => t.resources },
+  { key: 'spans', minor: true, name: 'Spans', number: true, sort: (t) => t.spans, cell: (t) => t.spans },
+  { key: 'nodes', minor: true, name: 'Nodes', number: true, sort: (t) => t.resources, cell: (t) => t.resources },
   {
     key: 'errors',
     name: 'Failed',
@@ -44,7 +50,7 @@ const COLUMNS: Column<TraceSummary>[] = [
         '–'
       ),
   },
-  { key: 'id', name: 'Id', cell: (t) => <span className="mono">{t.trace_id.slice(0, 12)}</span> },
+  { key: 'id', minor: true, name: 'Id', cell: (t) => <span className="mono">{t.trace_id.slice(0, 12)}</span> },
 ];
 
 interface SpanName {
@@ -98,7 +104,7 @@ export function Traces({ query }: { query: URLSearchParams }): React.JSX.Element
             label="Has a span"
             options={(names.data?.spans ?? []).map((each) => each.name)}
           />
-          <Choice query={query} name="mesh" label="Mesh" options={[...store.meshes.keys()].sort()} />
+          <Choice query={query} name="mesh" label="Mesh" options={[...store.meshes.keys()].sort(byName)} />
           <TextFilter query={query} name="node" label="Node" placeholder="name or id" />
           <TextFilter query={query} name="min_ms" label="At least, ms" placeholder="0" />
           <Choice query={query} name="failed" label="Outcome" options={[['1', 'failed']]} />

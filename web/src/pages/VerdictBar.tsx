@@ -2,7 +2,7 @@
 
 import { useState } from 'react';
 import type { AlertRow } from '../core/contract';
-import { age } from '../core/format';
+import { age, plural } from '../core/format';
 import { href } from '../core/route';
 import { useFreshness, useSeconds, useWorld } from '../live/hooks';
 import type { HeldNode } from '../live/store';
@@ -10,6 +10,7 @@ import { Link } from '../ui/Link';
 import { OverallBadge } from '../ui/marks';
 import { actionsFor, Confirm, useActionBar, type Action } from './Actions';
 import { summary } from './alertRules';
+import { FaultNote } from './FaultNote';
 
 export function VerdictBar(): React.JSX.Element {
   const store = useWorld();
@@ -29,6 +30,12 @@ export function VerdictBar(): React.JSX.Element {
           {alert ? 'All alerts' : seen > 0 ? 'Those that were seen' : 'Alerts and sources'}
         </Link>
       )}
+      {live && store.relayed.size > 0 && (
+        <Link to={href('paths', '', { path: 'relay' })} className="relayed">
+          <span aria-hidden="true">⇄</span> {plural(store.relayed.size, 'link')} relayed
+        </Link>
+      )}
+      <FaultNote />
     </div>
   );
 }

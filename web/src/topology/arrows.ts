@@ -1,6 +1,13 @@
 // Which node an arrow key goes to.
 
-import type { Place } from './layout';
+import type { Place } from './graph/layout';
+
+export const ARROWS: Record<string, [number, number]> = {
+  ArrowLeft: [-1, 0],
+  ArrowRight: [1, 0],
+  ArrowUp: [0, -1],
+  ArrowDown: [0, 1],
+};
 
 // The nearest node in the direction of an arrow key: near first, and straight ahead before aside.
 export function nextInDirection(

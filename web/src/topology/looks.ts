@@ -1,24 +1,22 @@
-// What things look like: each type has a colour and a shape, each state a mark, each kind of link a pattern, so that
-// colour never stands alone. The renderer, the legend and the marks in tables read this one table.
+// What things look like. A colour has one meaning: green is well, amber is in doubt, red is down, grey is not known or not
+// there, blue is messages, violet is a relay, and pink is a fault that somebody made. A type is a shape, and has no colour.
+// Each state has a sign and each link a pattern, so that colour never stands alone. All views read this one table.
 
 import type { LinkRow, NodeRow, Trouble } from '../core/contract';
 
 export const TYPES = ['gateway', 'broker', 'compute', 'registry', 'console'] as const;
 
-// Numbers that the shader knows.
-export const SHAPES = { circle: 0, square: 1, diamond: 2, hexagon: 3, triangle: 4, pentagon: 5 } as const;
-export type Shape = keyof typeof SHAPES;
-
-const SHAPE_OF: Record<string, Shape> = {
-  gateway: 'diamond',
-  broker: 'square',
-  compute: 'circle',
-  registry: 'hexagon',
-  console: 'triangle',
+// Paths in a square of 16.
+const SHAPES: Record<string, string> = {
+  gateway: 'M8 .8 15.2 8 8 15.2.8 8Z',
+  broker: 'M3.5 2h9A1.5 1.5 0 0 1 14 3.5v9a1.5 1.5 0 0 1-1.5 1.5h-9A1.5 1.5 0 0 1 2 12.5v-9A1.5 1.5 0 0 1 3.5 2Z',
+  compute: 'M8 1.5a6.5 6.5 0 1 0 .01 0Z',
+  registry: 'M8 1.2 14 4.6v6.8L8 14.8 2 11.4V4.6Z',
+  console: 'M8 1.5 15 14H1Z',
 };
 
-export function shapeOf(type: string): Shape {
-  return SHAPE_OF[type] ?? 'pentagon';
+export function shapeOf(type: string): string {
+  return (Object.hasOwn(SHAPES, type) && SHAPES[type]) || 'M8 1.2 15 6.4 12.4 14.6H3.6L1 6.4Z';
 }
 
 export function typeOrder(type: string): number {
@@ -26,47 +24,48 @@ export function typeOrder(type: string): number {
   return at < 0 ? TYPES.length : at;
 }
 
-// The custom property of the style sheet that holds a type's colour.
-export function typeVariable(type: string): string {
-  return (TYPES as readonly string[]).includes(type) ? `--type-${type}` : '--type-other';
-}
-
-export type Health = Exclude<Trouble, 'member'> | 'well';
-export const HEALTH_MARK: Record<Health, number> = {
-  well: 0,
-  over: 0, // Its ring says so.
-  suspected: 1,
-  dead: 2,
-  left: 3,
-  unknown: 4,
-  wedged: 5,
-  starting: 6,
-  ended: 2,
-};
-
-export const HEALTH_WORDS: Record<Health, string> = {
-  well: 'member',
-  over: 'over its budget',
-  suspected: 'suspected',
-  dead: 'dead',
-  left: 'left',
-  unknown: 'unknown',
-  wedged: 'wedged',
-  starting: 'starting',
-  ended: 'ended',
-};
+export type Tone = 'ok' | 'warn' | 'bad' | 'quiet';
+export type Health = Exclude<Trouble, 'member'> | 'issue' | 'well';
 
 // Worst first.
-const RANKED: Health[] = ['dead', 'suspected', 'wedged', 'over', 'unknown', 'ended', 'starting', 'well', 'left'];
+export const HEALTH: Record<Health, { words: string; sign: string; tone: Tone }> = {
+  dead: { words: 'dead', sign: '✕', tone: 'bad' },
+  suspected: { words: 'suspected', sign: '!', tone: 'warn' },
+  wedged: { words: 'wedged', sign: '‖', tone: 'warn' },
+  issue: { words: 'reports a problem', sign: '⚑', tone: 'warn' },
+  over: { words: 'over its budget', sign: '↑', tone: 'warn' },
+  unknown: { words: 'unknown', sign: '?', tone: 'quiet' },
+  ended: { words: 'ended', sign: '–', tone: 'quiet' },
+  starting: { words: 'starting', sign: '◐', tone: 'quiet' },
+  well: { words: 'member', sign: '●', tone: 'ok' },
+  left: { words: 'left', sign: '○', tone: 'quiet' },
+};
+export const RANKED = Object.keys(HEALTH) as Health[];
+
+export type Judged = Pick<NodeRow, 'trouble'> & { issue?: string | undefined };
 
 // The server's word. One that these pages do not know is unknown, not well.
-export function healthOf({ trouble }: Pick<NodeRow, 'trouble'>): Health {
-  if (trouble === 'member') return 'well';
+export function healthOf({ trouble, issue }: Judged): Health {
+  if (trouble === 'member') return issue === undefined ? 'well' : 'issue';
   return RANKED.includes(trouble) ? trouble : 'unknown';
 }
 
-export function healthRank(node: Pick<NodeRow, 'trouble'>): number {
+export function healthRank(node: Judged): number {
   return RANKED.indexOf(healthOf(node));
+}
+
+// What the alert about a node says, without the node's name.
+export function problemOf({ name, issue }: { name: string; issue: string | undefined }): string | undefined {
+  return issue?.startsWith(name) ? issue.slice(name.length).replace(/^:? /, '') : issue;
+}
+
+export function isCalm(health: Health): boolean {
+  return health === 'well' || health === 'left';
+}
+
+// What does not run has no load and no peers, whatever it said last.
+export function runs(node: Pick<NodeRow, 'state' | 'process'>): boolean {
+  return (node.state === 'member' || node.state === 'suspected') && node.process !== 'ended';
 }
 
 export function loadOf(
@@ -78,33 +77,30 @@ export function loadOf(
   return parts.length === 0 ? null : Math.max(...parts);
 }
 
-export type LinkLook = 'eager' | 'half' | 'lazy' | 'plain' | 'disputed' | 'delivery';
-export const LINK_WORDS: Record<LinkLook, string> = {
-  eager: 'eager both ways',
-  half: 'eager one way',
-  lazy: 'lazy both ways',
-  plain: 'overlay link; eager or lazy not known',
-  disputed: 'one end says it, the other does not',
-  delivery: 'messages of the last minute',
+export type LinkLook = 'eager' | 'half' | 'lazy' | 'plain' | 'relayed' | 'disputed' | 'delivery' | 'hurt';
+
+// `ink` is a custom property of the style sheet.
+export const LINKS: Record<LinkLook, { words: string; ink: string; width: number; dash: number[] }> = {
+  eager: { words: 'carries gossip', ink: '--link', width: 1.8, dash: [] },
+  half: { words: 'carries gossip one way', ink: '--link', width: 1.6, dash: [9, 3] },
+  lazy: { words: 'spare', ink: '--link-faint', width: 1.2, dash: [2, 3] },
+  plain: { words: 'neighbours', ink: '--link-faint', width: 1.2, dash: [] },
+  relayed: { words: 'through a relay', ink: '--relay', width: 2, dash: [10, 3, 2, 3] },
+  disputed: { words: 'only one end has it', ink: '--mark-warn', width: 1.6, dash: [5, 4] },
+  delivery: { words: 'messages between meshes', ink: '--accent', width: 1.8, dash: [] },
+  hurt: { words: 'hurt on purpose', ink: '--fault', width: 3, dash: [6, 4] },
 };
 
-export function lookOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager'>): LinkLook {
+export function lookOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager' | 'relay'>): LinkLook {
   if (link.kind === 'delivery') return 'delivery';
+  if (link.relay) return 'relayed';
+  return roleOf(link);
+}
+
+// Its part in the overlay, whatever its path.
+export function roleOf(link: Pick<LinkRow, 'said_by' | 'eager'>): LinkLook {
   if (link.said_by !== 'both') return 'disputed';
   if (link.eager === 'both') return 'eager';
   if (link.eager === 'neither') return 'lazy';
   return link.eager === 'a' || link.eager === 'b' ? 'half' : 'plain';
-}
-
-// For a line of text under the pointer.
-export function linkSentence(link: LinkRow, a: string, b: string): string {
-  if (link.kind === 'delivery') {
-    return `${a} → ${b}: ${link.rate === undefined ? 'messages' : `${Math.round(link.rate * 10) / 10} messages a second`} in the last minute`;
-  }
-  if (link.said_by !== 'both') {
-    const [says, silent] = link.said_by === 'a' ? [a, b] : [b, a];
-    return `${says} says it is a neighbour of ${silent}; ${silent} does not say so`;
-  }
-  if (link.eager === 'a' || link.eager === 'b') return `${a} – ${b}: eager at ${link.eager === 'a' ? a : b} only`;
-  return `${a} – ${b}: ${LINK_WORDS[lookOf(link)]}`;
 }

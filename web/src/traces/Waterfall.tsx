@@ -6,19 +6,23 @@ import { nanoseconds } from '../core/format';
 import { href, useQueryChange } from '../core/route';
 import { Link } from '../ui/Link';
 import { TypeMark } from '../ui/marks';
-import { typeVariable } from '../topology/looks';
+import { crossingsOf, storyOf, ticksOf, type Crossing } from './story';
 import { barOf, criticalPath, rowsOf } from './waterfall';
 
 const ROWS_MAX = 1500;
 const percent = (part: number): string => `${(part * 100).toFixed(3)}%`;
 
+const indent = (depth: number): React.CSSProperties => ({ paddingLeft: 8 + Math.min(depth, 12) * 14 });
+
 export function Waterfall({ trace, open }: { trace: Trace; open: string | null }): React.JSX.Element {
   const change = useQueryChange();
   const rows = useMemo(() => rowsOf(trace.spans), [trace]);
   const path = useMemo(() => criticalPath(trace.spans), [trace]);
+  const crossings = useMemo(() => new Map(crossingsOf(trace.spans).map((each) => [each.called, each])), [trace]);
   const whole = Math.max(trace.duration_ns, ...trace.spans.map((span) => span.offset_ns + span.duration_ns), 1);
   return (
     <>
+      <p className="lead">{storyOf(trace)}</p>
       <p>
         <small>
           {trace.spans.length} spans over {nanoseconds(trace.duration_ns)}
@@ -27,19 +31,31 @@ export function Waterfall({ trace, open }: { trace: Trace; open: string | null }
         </small>
       </p>
       <div className="waterfall" tabIndex={0} role="region" aria-label="Waterfall">
+        <div className="wf-line wf-ruler" aria-hidden="true">
+          <span />
+          <span className="wf-track">
+            {ticksOf(whole).map((tick) => (
+              <span key={tick} style={{ left: percent(tick / whole) }}>
+                {tick === 0 ? '0' : nanoseconds(tick)}
+              </span>
+            ))}
+          </span>
+        </div>
         {rows.slice(0, ROWS_MAX).map(({ span, depth }) => {
           const bar = barOf(span.offset_ns, span.duration_ns, whole);
           const shown = open === span.span_id;
           const pieces = path.filter((piece) => piece.span_id === span.span_id);
+          const crossing = crossings.get(span);
           return (
             <div key={span.span_id}>
+              {crossing && <Network crossing={crossing} depth={depth} whole={whole} />}
               <button
                 type="button"
-                className="wf-row"
+                className="wf-line wf-row"
                 aria-expanded={shown}
                 onClick={() => change({ span: shown ? null : span.span_id })}
               >
-                <span className="wf-name" style={{ paddingLeft: 8 + Math.min(depth, 12) * 14 }}>
+                <span className="wf-name" style={indent(depth)}>
                   <TypeMark type={span.service} /> {span.name}
                   {span.status === 'error' ? ' ✕' : ''} <small>{span.node}</small>
                 </span>
@@ -49,7 +65,6 @@ export function Waterfall({ trace, open }: { trace: Trace; open: string | null }
                     style={{
                       left: percent(bar.left),
                       width: percent(bar.width),
-                      background: `var(${typeVariable(span.service)})`,
                     }}
                   />
                   {pieces.map((piece) => {
@@ -86,6 +101,38 @@ export function Waterfall({ trace, open }: { trace: Trace; open: string | null }
         </p>
       )}
     </>
+  );
+}
+
+function Network({
+  crossing: { caller, ns, pieces },
+  depth,
+  whole,
+}: {
+  crossing: Crossing;
+  depth: number;
+  whole: number;
+}): React.JSX.Element {
+  const retried = Number(caller.attributes?.['attempts']) > 1;
+  const end = barOf(caller.offset_ns + caller.duration_ns, 0, whole).left;
+  return (
+    <div className="wf-line wf-network">
+      <span className="wf-name" style={indent(depth)}>
+        network{retried && ' and retries'}{' '}
+        <small>{pieces.length > 0 ? 'there and back, with queues' : 'both ways; the two clocks differ'}</small>
+      </span>
+      <span className="wf-track">
+        {(pieces.length > 0 ? pieces : [{ from_ns: caller.offset_ns, length_ns: ns }]).map(
+          ({ from_ns, length_ns }, i) => {
+            const { left, width } = barOf(from_ns, length_ns, whole);
+            return <span key={i} className="wf-bar" style={{ left: percent(left), width: percent(width) }} />;
+          },
+        )}
+        <span className="wf-time" style={{ left: percent(end) }}>
+          {nanoseconds(ns)}
+        </span>
+      </span>
+    </div>
   );
 }
 

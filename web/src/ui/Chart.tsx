@@ -8,34 +8,20 @@ import type { ChartData } from '../pages/chartData';
 import { clock, count, plural } from '../core/format';
 import { href } from '../core/route';
 import type { Step } from '../live/experiments';
-import { TYPES, typeVariable } from '../topology/looks';
 import { useWorld } from '../live/hooks';
 import { Link } from './Link';
 import { useThemeKey } from './Shell';
 
-const COLOURS = [
-  '--type-gateway',
-  '--type-broker',
-  '--type-compute',
-  '--type-registry',
-  '--type-console',
-  '--type-other',
-];
-const DASHES = [[], [8, 4], [2, 4], [10, 3, 2, 3]];
+// None of these is the colour of a state, of a relay or of a fault.
+const COLOURS = ['--accent', '--series-teal', '--text', '--series-grey'];
+const DASHES = [[], [8, 4], [2, 4]];
 
-// Types keep their colour; whatever else is drawn takes the next of the list.
-export function lineLook(i: number, name: string): { variable: string; dash: number[] } {
-  const type = name.split(' ')[0] ?? '';
-  if ((TYPES as readonly string[]).includes(type))
-    return { variable: typeVariable(type), dash: DASHES[name === type ? 0 : (i % 3) + 1] ?? [] };
-  return {
-    variable: COLOURS[i % COLOURS.length] ?? '--accent',
-    dash: DASHES[Math.floor(i / COLOURS.length) % DASHES.length] ?? [],
-  };
+export function lineLook(i: number): { variable: string; dash: number[] } {
+  return { variable: COLOURS[i % COLOURS.length] ?? '--accent', dash: DASHES[i % DASHES.length] ?? [] };
 }
 
-export function Swatch({ i, name }: { i: number; name: string }): React.JSX.Element {
-  const { variable, dash } = lineLook(i, name);
+export function Swatch({ i }: { i: number }): React.JSX.Element {
+  const { variable, dash } = lineLook(i);
   return (
     <svg className="swatch" width="26" height="8" aria-hidden="true">
       <line
@@ -190,13 +176,13 @@ export function Chart({
         series: [
           {},
           ...data.lines.map((line, i) => {
-            const { variable, dash } = lineLook(i, line.name);
+            const { variable, dash } = lineLook(i);
             return { label: line.name, show: !hidden?.has(line.name), stroke: colour(variable), width: 1.8, dash };
           }),
           ...limited.map(({ name, i }) => ({
             label: `${name}: budget`,
             show: !hidden?.has(name),
-            stroke: colour(lineLook(i, name).variable),
+            stroke: colour(lineLook(i).variable),
             width: 1,
             dash: [3, 3],
             points: { show: false },

@@ -1,34 +1,23 @@
 // What surrounds every page: the way to the others, the state of the connection, the theme.
 
 import { createContext, useContext, useEffect, useState } from 'react';
-import { age, clock } from '../core/format';
+import { age, moment } from '../core/format';
 import { currentToken } from '../core/token';
-import { href, type Page, type Route } from '../core/route';
+import { href, type Route } from '../core/route';
 import { useFreshness, useLinkState, useSeconds, useWorld } from '../live/hooks';
 import { summary } from '../pages/alertRules';
+import { Search } from '../search/Search';
 import { Link } from './Link';
+import { GROUPS, PAGE_NAMES } from './pageNames';
 import { useTheme, type Choice } from './theme';
 
-const NAMES: [Page, string][] = [
-  ['topology', 'Topology'],
-  ['nodes', 'Nodes'],
-  ['cache', 'Cache'],
-  ['timeline', 'Timeline'],
-  ['messages', 'Messages'],
-  ['traces', 'Traces'],
-  ['boot', 'Boot'],
-  ['services', 'Services'],
-  ['charts', 'Metrics'],
-  ['alerts', 'Alerts'],
-  ['chaos', 'Chaos'],
-  ['tests', 'Tests'],
-];
+const CLOCK_OFF_MS = 30_000;
 
 export const ThemeContext = createContext('');
 export const useThemeKey = (): string => useContext(ThemeContext);
 
 export function titleOf(route: Route): string {
-  const name = NAMES.find(([page]) => page === route.page)?.[1] ?? 'Not found';
+  const name = PAGE_NAMES.find(({ page }) => page === route.page)?.name ?? 'Not found';
   const of = route.page === 'boot' ? route.query.get('node') : route.query.get('metric');
   if (of) return `${of} · ${name}`;
   return route.rest === '' ? name : `${route.rest.length > 30 ? route.rest.slice(0, 12) : route.rest} · ${name}`;
@@ -55,20 +44,23 @@ export function Shell({ route, children }: { route: Route; children: React.React
             grapevine
           </Link>
           <FabricLine />
-          <ThemeChoice choice={choice} choose={choose} />
+          <Search />
         </header>
         <nav id="nav" aria-label="Pages">
-          <ul>
-            {NAMES.map(([page, name]) => (
-              <li key={page}>
-                <Link to={href(page)} aria-current={route.page === page ? 'page' : undefined}>
-                  {name}
-                  {page === 'alerts' && <AlertCount />}
-                </Link>
-              </li>
-            ))}
-          </ul>
+          {GROUPS.map((group) => (
+            <ul key={group.name} aria-label={group.name} data-name={group.name}>
+              {group.pages.map(({ page, name }) => (
+                <li key={page}>
+                  <Link to={href(page)} aria-current={route.page === page ? 'page' : undefined}>
+                    {name}
+                    {page === 'alerts' && <AlertCount />}
+                  </Link>
+                </li>
+              ))}
+            </ul>
+          ))}
           <Rights />
+          <ThemeChoice choice={choice} choose={choose} />
         </nav>
         <main id="main" tabIndex={-1}>
           <Banner />
@@ -82,7 +74,7 @@ export function Shell({ route, children }: { route: Route; children: React.React
 function ThemeChoice({ choice, choose }: { choice: Choice; choose: (choice: Choice) => void }): React.JSX.Element {
   return (
     <label className="theme">
-      <span className="hidden">Colours</span>
+      <span>Colours</span>
       <select value={choice} onChange={(event) => choose(event.target.value as Choice)}>
         <option value="system">System</option>
         <option value="dark">Dark</option>
@@ -103,7 +95,7 @@ function FabricLine(): React.JSX.Element {
       <span className="word">{word}</span>
       {word !== 'connecting' && <span className="silence">heard {age(silenceMs)} ago</span>}
       {store.loaded && (
-        <span className="counts">
+        <span className="size">
           fabric <b>{store.fabric}</b> · {store.meshes.size} {store.meshes.size === 1 ? 'mesh' : 'meshes'} ·{' '}
           {store.nodes.size} nodes
         </span>
@@ -149,14 +141,27 @@ export function withCode(text: string): React.ReactNode {
 }
 
 function Banner(): React.JSX.Element {
+  const { clockAheadMs, loaded } = useWorld();
   const state = useLinkState();
+  const { live, silenceMs } = useFreshness();
   const now = useSeconds();
+  const stale =
+    state.kind === 'live' && !live
+      ? { sinceMs: now - silenceMs, why: 'this page was asleep' }
+      : state.kind === 'stale' && state;
   return (
     <div aria-live="polite">
-      {state.kind === 'stale' && (
-        <p className="banner" role="status">
-          <b>Stale since {clock(state.sinceMs)}</b> <span aria-hidden="true">({age(now - state.sinceMs)})</span>:{' '}
-          {withCode(state.why)}. What you see is what was known then; trying again.
+      {stale && (
+        <p className="banner stale" role="status">
+          <b>Stale since {moment(stale.sinceMs + clockAheadMs, now + clockAheadMs)}</b>{' '}
+          <span aria-hidden="true">({age(now - stale.sinceMs)})</span>: {withCode(stale.why)}.{' '}
+          {loaded ? 'What you see is what was known then; trying again.' : 'Trying again.'}
+        </p>
+      )}
+      {live && Math.abs(clockAheadMs) > CLOCK_OFF_MS && (
+        <p className="banner then" role="status">
+          The clock of this browser is {age(Math.abs(clockAheadMs))} {clockAheadMs > 0 ? 'behind' : 'ahead of'} that of
+          the console. All times on these pages are the console’s.
         </p>
       )}
     </div>

@@ -1,13 +1,5 @@
 // A table whose rows are drawn only where they are seen, sorted by a column that the query names.
 
-import {
-  getCoreRowModel,
-  getSortedRowModel,
-  useReactTable,
-  type RowData,
-  type SortingState,
-  type Table as Sorted,
-} from '@tanstack/react-table';
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useRef } from 'react';
 import { useQueryChange } from '../core/route';
@@ -17,16 +9,9 @@ export interface Column<Row> {
   name: string;
   number?: boolean;
   wrap?: boolean;
+  minor?: boolean; // Left out on a narrow screen.
   sort?: (row: Row) => string | number;
   cell: (row: Row) => React.ReactNode;
-}
-
-declare module '@tanstack/react-table' {
-  interface ColumnMeta<TData extends RowData, TValue> {
-    head: string | undefined;
-    className: string | undefined;
-    content: (row: TData) => React.ReactNode; // Not `cell`: that would be a component, made anew with each draw.
-  }
 }
 
 export interface TableProps<Row> {
@@ -39,47 +24,37 @@ export interface TableProps<Row> {
   tall?: boolean;
 }
 
-export function sortingOf(order: string): SortingState {
-  return order === '' ? [] : [{ id: order.replace(/^-/, ''), desc: order.startsWith('-') }];
+// By the column that `order` names, downwards if it begins with a minus. Rows that are equal there keep their order.
+export function sortedRows<Row>(rows: Row[], columns: Column<Row>[], order: string): Row[] {
+  const valueOf = columns.find(({ key }) => key === order.replace(/^-/, ''))?.sort;
+  if (!valueOf) return rows;
+  const sign = order.startsWith('-') ? -1 : 1;
+  return rows
+    .map((row) => ({ row, value: valueOf(row) }))
+    .sort((a, b) => (a.value < b.value ? -sign : a.value > b.value ? sign : 0))
+    .map(({ row }) => row);
 }
 
-export function orderOf([first]: SortingState): string {
-  return first ? `${first.desc ? '-' : ''}${first.id}` : '';
+function classOf({ number, wrap, minor }: Pick<Column<never>, 'number' | 'wrap' | 'minor'>): string {
+  return `${number ? 'number' : wrap ? 'wrap' : ''}${minor ? ' minor' : ''}`;
 }
 
-export function useSorted<Row>(
-  { columns, rows, keyOf }: Pick<TableProps<Row>, 'columns' | 'rows' | 'keyOf'>,
-  order: string,
-): Sorted<Row> {
-  const change = useQueryChange();
-  const sorting = sortingOf(order).filter(({ id }) => columns.some((column) => column.key === id && column.sort));
-  return useReactTable<Row>({
-    data: rows,
-    columns: columns.map(({ key, name, number, wrap, sort, cell }) => ({
-      id: key,
-      header: name,
-      ...(sort ? { accessorFn: sort } : {}),
-      enableSorting: sort !== undefined,
-      sortingFn: 'basic' as const,
-      sortDescFirst: false,
-      meta: {
-        head: number ? 'number' : undefined,
-        className: number ? 'number' : wrap ? 'wrap' : undefined,
-        content: cell,
-      },
-    })),
-    state: { sorting },
-    onSortingChange: (update) => change({ sort: orderOf(typeof update === 'function' ? update(sorting) : update) }),
-    enableSortingRemoval: false,
-    enableMultiSort: false,
-    autoResetAll: false,
-    getRowId: keyOf,
-    getCoreRowModel: getCoreRowModel(),
-    getSortedRowModel: getSortedRowModel(),
-  });
+// The keys j and k, and the arrows within a row, go to the first link of the next row and of the one before.
+function goToRow(event: React.KeyboardEvent<HTMLElement>): void {
+  const row = (event.target as HTMLElement).closest('tbody tr');
+  const down = event.key === 'j' || (row && event.key === 'ArrowDown');
+  const up = event.key === 'k' || (row && event.key === 'ArrowUp');
+  if ((!down && !up) || event.ctrlKey || event.metaKey || event.altKey) return;
+  const next = !row
+    ? event.currentTarget.querySelector('tbody tr[data-index]')
+    : down
+      ? row.nextElementSibling
+      : row.previousElementSibling;
+  next?.querySelector<HTMLElement>('a, button')?.focus();
+  event.preventDefault();
 }
 
-const ROW_PX = 33;
+const ROW_PX = 30;
 
 export function Table<Row>({
   label,
@@ -91,14 +66,14 @@ export function Table<Row>({
   tall,
 }: TableProps<Row>): React.JSX.Element {
   const scroller = useRef<HTMLDivElement>(null);
-  const table = useSorted({ columns, rows, keyOf }, query?.get('sort') ?? first);
-  const shown = table.getRowModel().rows;
+  const change = useQueryChange();
+  const order = query?.get('sort') ?? first;
+  const shown = sortedRows(rows, columns, order);
   const virtual = useVirtualizer({
     count: shown.length,
     getScrollElement: () => scroller.current,
     estimateSize: () => ROW_PX,
     overscan: 12,
-    getItemKey: (i) => shown[i]?.id ?? i,
   });
   const items = virtual.getVirtualItems();
   const above = items[0]?.start ?? 0;
@@ -107,6 +82,7 @@ export function Table<Row>({
     <div
       className={`grid${tall ? ' grid-tall' : ''}`}
       ref={scroller}
+      onKeyDown={goToRow}
       tabIndex={0}
       role="region"
       aria-label={`Table of ${label.toLowerCase()}`}
@@ -114,24 +90,23 @@ export function Table<Row>({
       <table aria-rowcount={shown.length + 1}>
         <thead>
           <tr>
-            {table.getFlatHeaders().map(({ id, column }) => {
-              const { header, meta } = column.columnDef;
-              const sorted = column.getIsSorted();
-              const sortable = query && column.getCanSort();
+            {columns.map((column) => {
+              const { key, name, sort } = column;
+              const sorted = order === key ? 'ascending' : order === `-${key}` ? 'descending' : 'none';
               return (
                 <th
-                  key={id}
+                  key={key}
                   scope="col"
-                  className={meta?.head}
-                  aria-sort={sortable ? (sorted === false ? 'none' : `${sorted}ending`) : undefined}
+                  className={classOf({ ...column, wrap: false })}
+                  aria-sort={query && sort ? sorted : undefined}
                 >
-                  {sortable ? (
-                    <button type="button" onClick={column.getToggleSortingHandler()}>
-                      {String(header)}
-                      {sorted === false ? '' : sorted === 'desc' ? ' ↓' : ' ↑'}
+                  {query && sort ? (
+                    <button type="button" onClick={() => change({ sort: order === key ? `-${key}` : key })}>
+                      {name}
+                      {sorted === 'none' ? '' : sorted === 'descending' ? ' ↓' : ' ↑'}
                     </button>
                   ) : (
-                    String(header)
+                    name
                   )}
                 </th>
               );
@@ -148,10 +123,10 @@ export function Table<Row>({
             const row = shown[item.index];
             if (row === undefined) return null;
             return (
-              <tr key={item.key} ref={virtual.measureElement} data-index={item.index} aria-rowindex={item.index + 2}>
-                {row.getAllCells().map(({ id, column: { columnDef } }) => (
-                  <td key={id} className={columnDef.meta?.className}>
-                    {columnDef.meta?.content(row.original)}
+              <tr key={keyOf(row)} ref={virtual.measureElement} data-index={item.index} aria-rowindex={item.index + 2}>
+                {columns.map((column) => (
+                  <td key={column.key} className={classOf(column)}>
+                    {column.cell(row)}
                   </td>
                 ))}
               </tr>

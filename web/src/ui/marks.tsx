@@ -1,21 +1,12 @@
-// Small signs: a type's shape in its colour, a state in a word with a sign, a severity.
+// Small signs: a type's shape, a state in a word with a sign, a severity, a share of a budget.
 
-import type { NodeRow, Overall, Severity } from '../core/contract';
-import { HEALTH_WORDS, healthOf, shapeOf, typeVariable, type Health, type Shape } from '../topology/looks';
-
-const PATHS: Record<Shape, string> = {
-  circle: 'M8 1.5a6.5 6.5 0 1 0 .01 0Z',
-  square: 'M3.5 2h9A1.5 1.5 0 0 1 14 3.5v9a1.5 1.5 0 0 1-1.5 1.5h-9A1.5 1.5 0 0 1 2 12.5v-9A1.5 1.5 0 0 1 3.5 2Z',
-  diamond: 'M8 .8 15.2 8 8 15.2.8 8Z',
-  hexagon: 'M8 1.2 14 4.6v6.8L8 14.8 2 11.4V4.6Z',
-  triangle: 'M8 1.5 15 14H1Z',
-  pentagon: 'M8 1.2 15 6.4 12.4 14.6H3.6L1 6.4Z',
-};
+import type { Overall, Severity } from '../core/contract';
+import { HEALTH, healthOf, shapeOf, type Judged } from '../topology/looks';
 
 export function TypeMark({ type }: { type: string }): React.JSX.Element {
   return (
-    <svg className="type-mark" viewBox="0 0 16 16" width="13" height="13" role="img" aria-label={type}>
-      <path d={PATHS[shapeOf(type)]} style={{ fill: `var(${typeVariable(type)})` }} />
+    <svg className="type-mark" viewBox="0 0 16 16" width="12" height="12" role="img" aria-label={type}>
+      <path d={shapeOf(type)} />
     </svg>
   );
 }
@@ -31,34 +22,59 @@ export function TypeName({ type }: { type: string }): React.JSX.Element {
   );
 }
 
-const HEALTH_SIGN: Record<Health, string> = {
-  well: '●',
-  over: '▲',
-  suspected: '!',
-  dead: '✕',
-  left: '○',
-  unknown: '?',
-  wedged: '‖',
-  starting: '◐',
-  ended: '■',
-};
-const HEALTH_TONE: Record<Health, string> = {
-  well: 'ok',
-  over: 'warn',
-  suspected: 'warn',
-  dead: 'bad',
-  left: 'quiet',
-  unknown: 'quiet',
-  wedged: 'warn',
-  starting: 'info',
-  ended: 'quiet',
-};
-
-export function StateBadge({ node }: { node: Pick<NodeRow, 'trouble'> }): React.JSX.Element {
-  const health = healthOf(node);
+export function Badge({
+  tone,
+  sign,
+  children,
+}: {
+  tone: string;
+  sign: string;
+  children: React.ReactNode;
+}): React.JSX.Element {
   return (
-    <span className={`badge tone-${HEALTH_TONE[health]}`}>
-      <span aria-hidden="true">{HEALTH_SIGN[health]}</span> {HEALTH_WORDS[health]}
+    <span className={`badge tone-${tone}`}>
+      <span aria-hidden="true">{sign}</span> {children}
+    </span>
+  );
+}
+
+export function StateBadge({ node }: { node: Judged }): React.JSX.Element {
+  const { tone, sign, words } = HEALTH[healthOf(node)];
+  return (
+    <Badge tone={tone} sign={sign}>
+      {words}
+    </Badge>
+  );
+}
+
+export function OutcomeBadge({ outcome }: { outcome: string }): React.JSX.Element {
+  const [sign, tone] = outcome === 'acknowledged' ? ['●', 'ok'] : outcome === 'in_doubt' ? ['?', 'warn'] : ['✕', 'bad'];
+  return (
+    <Badge tone={tone} sign={sign}>
+      {outcome.replaceAll('_', ' ')}
+    </Badge>
+  );
+}
+
+// A path as nodes say it: `direct ADDRESS`, or `relay URL`.
+export function PathName({ path }: { path: string }): React.JSX.Element {
+  if (!path.startsWith('relay ')) return <>{path}</>;
+  return (
+    <>
+      <Badge tone="relay" sign="⇄">
+        relay
+      </Badge>{' '}
+      {path.slice('relay '.length)}
+    </>
+  );
+}
+
+// A bar of what is used of a budget. The same is always said in words beside it, or in its title.
+export function Meter({ used, budget }: { used: number; budget: number }): React.JSX.Element {
+  const part = budget > 0 && used > 0 ? used / budget : 0;
+  return (
+    <span className={`meter${part > 1 ? ' meter-over' : ''}`} aria-hidden="true">
+      <span style={{ width: `${Math.ceil(Math.min(1, part) * 100)}%` }} />
     </span>
   );
 }
@@ -73,17 +89,17 @@ const SEVERITY: Record<Severity, [string, string]> = {
 export function SeverityBadge({ severity }: { severity: Severity }): React.JSX.Element {
   const [sign, tone] = SEVERITY[severity] ?? SEVERITY.unknown;
   return (
-    <span className={`badge tone-${tone}`}>
-      <span aria-hidden="true">{sign}</span> {severity}
-    </span>
+    <Badge tone={tone} sign={sign}>
+      {severity}
+    </Badge>
   );
 }
 
 export function OverallBadge({ overall }: { overall: Overall }): React.JSX.Element {
   return overall === 'well' ? (
-    <span className="badge tone-ok">
-      <span aria-hidden="true">●</span> well
-    </span>
+    <Badge tone="ok" sign="●">
+      well
+    </Badge>
   ) : (
     <SeverityBadge severity={overall} />
   );

@@ -20,20 +20,6 @@ export function clampedZoom(k: number): number {
   return Math.min(ZOOM_MAX, Math.max(ZOOM_MIN, k));
 }
 
-// Sigma's camera over a graph whose coordinates are ours, with y upwards: it knows the part of the smaller side that is
-// seen.
-export function pixelsAUnit(size: Size, ratio: number): number {
-  return Math.min(size.width, size.height) / ratio;
-}
-
-export function stateOf(camera: Camera, size: Size): { x: number; y: number; ratio: number; angle: number } {
-  return { x: camera.x, y: -camera.y, ratio: pixelsAUnit(size, camera.k), angle: 0 };
-}
-
-export function cameraIn(state: { x: number; y: number; ratio: number }, size: Size): Camera {
-  return { x: state.x, y: -state.y, k: pixelsAUnit(size, state.ratio) };
-}
-
 export function toScreen(camera: Camera, size: Size, p: Place): Place {
   return { x: (p.x - camera.x) * camera.k + size.width / 2, y: (p.y - camera.y) * camera.k + size.height / 2 };
 }

@@ -10,7 +10,8 @@
 //
 // Units are CSS pixels at zoom 1.
 
-import { typeOrder } from './looks';
+import { byName } from '../../core/format';
+import { typeOrder } from '../looks';
 
 export const GAP = 2;
 export const REACH = 1.45;
@@ -76,7 +77,7 @@ export function fittingLayout(input: LaneInput[], width: number, height: number,
 }
 
 export function layout(input: LaneInput[], width: number, height: number, before?: Layout): Layout {
-  const lanes = [...input].sort((a, b) => (a.mesh < b.mesh ? -1 : 1));
+  const lanes = [...input].sort((a, b) => byName(a.mesh, b.mesh));
   const boxes = laneBoxes(
     lanes.map((lane) => lane.nodes.length),
     width,
@@ -106,14 +107,31 @@ export function layout(input: LaneInput[], width: number, height: number, before
   return out;
 }
 
-// Lanes side by side or one below the other: rings are put where they are larger, grids always in rows.
+// Lanes side by side or one below the other: rings are put where they are larger, grids in rows, many of them two abreast.
 export function laneBoxes(counts: number[], width: number, height: number): Box[] {
   if (counts.length === 0) return [];
   const rows = rowBoxes(counts, width, height);
-  if (!counts.every((n) => n <= RING_MAX)) return rows;
+  if (!counts.every((n) => n <= RING_MAX))
+    return counts.length > 3 && width > 700 ? twoAbreast(counts, width, height) : rows;
   const columns = columnBoxes(counts, width, height);
   const least = (boxes: Box[]): number => Math.min(...boxes.map((box) => around(ringAxes(box))));
   return least(columns) > least(rows) * 1.15 ? columns : rows;
+}
+
+// The lanes by turns in two columns.
+function twoAbreast(counts: number[], width: number, height: number): Box[] {
+  const half = (width + LANE_GAP) / 2;
+  const columns = [0, 1].map((side) =>
+    rowBoxes(
+      counts.filter((_, i) => i % 2 === side),
+      half,
+      height,
+    ),
+  );
+  return counts.flatMap((_, i) => {
+    const box = columns[i % 2]?.[i >> 1];
+    return box ? { ...box, x: box.x + (i % 2) * (half - LANE_GAP) } : [];
+  });
 }
 
 function around({ rx, ry }: { rx: number; ry: number }): number {

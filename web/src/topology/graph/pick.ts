@@ -1,7 +1,6 @@
 // What a pointer is at: a node if it is on one or nearly, else the nearest link within a few pixels.
 
 import type { Place } from './layout';
-import { distanceToPiece } from './tiles';
 
 export const NODE_PX = 5; // Around a node that is still the node.
 export const LINK_PX = 6; // To each side of a link.
@@ -13,10 +12,7 @@ export interface Curve {
   b: Place;
 }
 
-// As it is drawn.
-export interface Line extends Curve {
-  pieces: number; // Straight ones.
-}
+const PIECES = 12; // Straight ones, of which a curve is taken to be made.
 
 export function nodeAt(places: Map<string, Place>, at: Place, reach: number): string | null {
   let best: string | null = null;
@@ -30,7 +26,7 @@ export function nodeAt(places: Map<string, Place>, at: Place, reach: number): st
   return best;
 }
 
-export function linkAt(lines: Map<string, Line>, at: Place, reach: number): string | null {
+export function linkAt(lines: Map<string, Curve>, at: Place, reach: number): string | null {
   let best: string | null = null;
   let nearest = reach;
   for (const [key, line] of lines) {
@@ -44,7 +40,7 @@ export function linkAt(lines: Map<string, Line>, at: Place, reach: number): stri
 }
 
 // A curve is within its three points.
-function outside({ a, bend, b }: Line, at: Place, reach: number): boolean {
+function outside({ a, bend, b }: Curve, at: Place, reach: number): boolean {
   return (
     at.x < Math.min(a.x, bend.x, b.x) - reach ||
     at.x > Math.max(a.x, bend.x, b.x) + reach ||
@@ -53,11 +49,11 @@ function outside({ a, bend, b }: Line, at: Place, reach: number): boolean {
   );
 }
 
-function distanceTo(line: Line, at: Place): number {
+function distanceTo(line: Curve, at: Place): number {
   let nearest = Infinity;
   let from = line.a;
-  for (let i = 1; i <= line.pieces; i += 1) {
-    const to = pointOf(line, i / line.pieces);
+  for (let i = 1; i <= PIECES; i += 1) {
+    const to = pointOf(line, i / PIECES);
     nearest = Math.min(nearest, distanceToPiece(from.x, from.y, to.x, to.y, at.x, at.y));
     from = to;
   }
@@ -70,4 +66,11 @@ export function pointOf({ a, bend, b }: Curve, t: number): Place {
     return first + (second - first) * t;
   };
   return { x: along(a.x, bend.x, b.x), y: along(a.y, bend.y, b.y) };
+}
+
+function distanceToPiece(ax: number, ay: number, bx: number, by: number, x: number, y: number): number {
+  const [dx, dy] = [bx - ax, by - ay];
+  const length = dx * dx + dy * dy;
+  const t = length === 0 ? 0 : Math.min(1, Math.max(0, ((x - ax) * dx + (y - ay) * dy) / length));
+  return Math.hypot(ax + t * dx - x, ay + t * dy - y);
 }

@@ -1,0 +1,148 @@
+// The topology of thousands: a tile for each mesh, the worst first, with a cell for each node.
+//
+// 1. Tiles are counted anew one after the other, NODES_A_STEP at a time, so that no frame has to do all of them.
+// 2. They change places every ORDER_MS at most, and never under the pointer or the keyboard's focus.
+
+import { memo, useEffect, useMemo, useRef, useState } from 'react';
+import { perSecond } from '../../core/format';
+import { navigate } from '../../core/route';
+import { Link } from '../../ui/Link';
+import { ARROWS, nextInDirection } from '../arrows';
+import { HEALTH } from '../looks';
+import { Tip, type Pointed } from '../Tip';
+import type { ViewProps } from '../view';
+import { censusOf, totalsOf, worstMeshFirst, type Census } from './census';
+import { Capacity, Counts } from './Figures';
+
+const STEP_MS = 100;
+const NODES_A_STEP = 1000;
+const ROUND_MS = 1000; // No tile is counted more often.
+const ORDER_MS = 5000;
+const TILE_NODES_MAX = 400; // A larger mesh gets a row of its own.
+
+function useCensuses({ store, meshes, shown }: ViewProps, isHeld: () => boolean): Census[] {
+  const [, redraw] = useState(0);
+  const kept = useMemo(() => {
+    const all = meshes.map((mesh) => censusOf(store, mesh, shown)).sort(worstMeshFirst);
+    return { all, next: 0, roundAt: performance.now(), orderedAt: performance.now() };
+  }, [store, store.loads, meshes.join(' '), shown]);
+  useEffect(() => {
+    const timer = window.setInterval(() => {
+      const now = performance.now();
+      if (document.hidden || (kept.next === 0 && now - kept.roundAt < ROUND_MS)) return;
+      if (kept.next === 0) kept.roundAt = now;
+      for (let nodes = 0; nodes < NODES_A_STEP && kept.next < kept.all.length; kept.next += 1) {
+        const census = censusOf(store, kept.all[kept.next]?.mesh ?? '', shown);
+        kept.all[kept.next] = census;
+        nodes += census.nodes;
+      }
+      if (kept.next === kept.all.length) kept.next = 0;
+      if (kept.next === 0 && now - kept.orderedAt >= ORDER_MS && !isHeld()) {
+        kept.all.sort(worstMeshFirst);
+        kept.orderedAt = now;
+      }
+      redraw((count) => count + 1);
+    }, STEP_MS);
+    return () => window.clearInterval(timer);
+  }, [kept]);
+  return kept.all;
+}
+
+export function MeshTiles(props: ViewProps): React.JSX.Element {
+  const list = useRef<HTMLUListElement>(null);
+  const [pointed, setPointed] = useState<Pointed | null>(null);
+  const all = useCensuses(props, () => list.current?.matches(':hover, :focus-within') ?? false);
+  const totals = totalsOf(all);
+  const onKeyDown = (event: React.KeyboardEvent): void => {
+    const arrow = ARROWS[event.key];
+    if (!arrow || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    const tiles = [...(list.current?.querySelectorAll<HTMLElement>('.tile') ?? [])];
+    const places = new Map(tiles.map((tile, i) => [String(i), { x: tile.offsetLeft, y: tile.offsetTop }]));
+    const from = tiles.findIndex((tile) => tile.contains(event.target as Node));
+    tiles[Number(nextInDirection(places, String(from), ...arrow) ?? -1)]?.querySelector('a')?.focus();
+  };
+  return (
+    <div className="topology mesh-tiles">
+      <div className="totals">
+        <Counts census={totals} worded />
+        <Capacity census={totals} />
+      </div>
+      <ul className="tiles" ref={list} aria-label="Meshes, the worst first" onKeyDown={onKeyDown}>
+        {all.map((census) => (
+          <Tile key={census.mesh} census={census} meshHref={props.meshHref} onPoint={setPointed} />
+        ))}
+      </ul>
+      {pointed && <Tip at={pointed} store={props.store} />}
+    </div>
+  );
+}
+
+// A path for each look. Cells of nodes that are well are smaller, so that the others stand out without their colour.
+export function heatPaths(cells: Census['cells'], columns: number): Map<string, string> {
+  const paths = new Map<string, string>();
+  cells.forEach(({ health, dimmed }, i) => {
+    const look = dimmed ? 'dimmed' : health === 'left' ? 'dimmed' : HEALTH[health].tone;
+    const inset = look === 'ok' || look === 'dimmed' ? 2 : look === 'bad' ? 0 : 1;
+    const side = 12 - 2 * inset;
+    const cell = `M${(i % columns) * 12 + inset} ${Math.floor(i / columns) * 12 + inset}h${side}v${side}h-${side}z`;
+    paths.set(look, (paths.get(look) ?? '') + cell);
+  });
+  return paths;
+}
+
+interface TileProps {
+  census: Census;
+  meshHref: ViewProps['meshHref'];
+  onPoint: (at: Pointed | null) => void;
+}
+
+const Tile = memo(function Tile({ census, meshHref, onPoint }: TileProps): React.JSX.Element {
+  const { mesh, cells, counts, gossip, hurt, state } = census;
+  const wide = cells.length > TILE_NODES_MAX;
+  const columns = Math.max(wide ? 80 : 20, Math.ceil(Math.sqrt(cells.length * (wide ? 3 : 4))));
+  const rows = Math.max(1, Math.ceil(cells.length / columns));
+  const nodeAt = ({ currentTarget, clientX, clientY }: React.MouseEvent): string | undefined => {
+    const { x, y, width, height } = currentTarget.getBoundingClientRect();
+    return cells[Math.floor(((clientY - y) / height) * rows) * columns + Math.floor(((clientX - x) / width) * columns)]
+      ?.id;
+  };
+  const doubted = [...counts.keys()].some((health) => HEALTH[health].tone === 'warn');
+  const tone =
+    state === 'split' || counts.has('dead')
+      ? 'bad'
+      : doubted
+        ? 'warn'
+        : state === 'whole' && !counts.has('unknown')
+          ? 'ok'
+          : 'quiet';
+  return (
+    <li className={`tile edge-${tone}${wide ? ' wide' : ''}${hurt > 0 ? ' hurt' : ''}`}>
+      <div className="tile-head">
+        <Link to={meshHref(mesh)}>{mesh}</Link>
+        {hurt > 0 && (
+          <b className="ink-fault" title={`${hurt} hurt on purpose`}>
+            ↯{hurt}
+          </b>
+        )}
+        <span title="Gossip messages a second, of the nodes that have said so lately">
+          {gossip === null ? '–' : perSecond(gossip)}
+        </span>
+      </div>
+      <svg
+        className="heat"
+        viewBox={`0 0 ${columns * 12} ${rows * 12}`}
+        aria-hidden="true"
+        onPointerMove={(event) => onPoint({ x: event.clientX, y: event.clientY, node: nodeAt(event) ?? null })}
+        onPointerLeave={() => onPoint(null)}
+        onClick={(event) => navigate(meshHref(mesh, nodeAt(event)))}
+      >
+        {[...heatPaths(cells, columns)].map(([look, d]) => (
+          <path key={look} className={`heat-${look}`} d={d} />
+        ))}
+      </svg>
+      <Counts census={census} />
+      <Capacity census={census} />
+    </li>
+  );
+});

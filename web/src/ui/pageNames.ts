@@ -1,0 +1,42 @@
+// The pages as the navigation groups them, each with the key that leads there after `g`.
+
+import type { Page } from '../core/route';
+
+export interface PageName {
+  page: Page;
+  name: string;
+  key: string;
+}
+
+export const GROUPS: { name: string; pages: PageName[] }[] = [
+  {
+    name: 'Now',
+    pages: [
+      { page: 'topology', name: 'Topology', key: 'o' },
+      { page: 'nodes', name: 'Nodes', key: 'n' },
+      { page: 'paths', name: 'Paths', key: 'p' },
+      { page: 'cache', name: 'Cache', key: 'd' },
+      { page: 'alerts', name: 'Alerts', key: 'a' },
+    ],
+  },
+  {
+    name: 'History',
+    pages: [
+      { page: 'timeline', name: 'Timeline', key: 't' },
+      { page: 'messages', name: 'Messages', key: 'm' },
+      { page: 'traces', name: 'Traces', key: 'r' },
+      { page: 'services', name: 'Services', key: 's' },
+      { page: 'charts', name: 'Metrics', key: 'e' },
+      { page: 'boot', name: 'Boot', key: 'b' },
+    ],
+  },
+  {
+    name: 'Experiments',
+    pages: [
+      { page: 'chaos', name: 'Chaos', key: 'c' },
+      { page: 'tests', name: 'Tests', key: 'x' },
+    ],
+  },
+];
+
+export const PAGE_NAMES = GROUPS.flatMap(({ pages }) => pages);
