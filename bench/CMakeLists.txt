@@ -29,5 +29,5 @@ foreach(source IN LISTS sources)
 endforeach()
 add_dependencies(benches programs)
 if(GRAPEVINE_TESTS)
-    set_property(TARGET bench_console_server PROPERTY EXCLUDE_FROM_ALL FALSE)  # For tests/console_pages_test.py.
+    set_property(TARGET bench_console_server PROPERTY EXCLUDE_FROM_ALL FALSE)  # For tests/console_fabrics_test.py.
 endif()

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """The console's pages in a headless Chromium, against two meshes of nine that `up` brings: every page and every action, as
-web/e2e does them, and that it says what is true while nodes are killed, wedged and restarted; and against 10,000
-simulated nodes. Skipped where the pages were
+web/e2e does them, and that it says what is true while nodes are killed, wedged and restarted. Skipped where the pages were
 not built or no Chromium is installed.
 
-console_pages_test.py --soak SECONDS does the second alone, for so long."""
+console_pages_test.py --soak SECONDS does the latter alone, for so long."""
 
 import json
 import os
@@ -52,19 +51,6 @@ def what_it_says_is_true(home):
     run(home, "e2e/soak.mjs", SOAK_S)
 
 
-def ten_thousand_nodes(home):
-    words = [cli.BIN / "bench_console_server", "--nodes", "10000", "--meshes", "100", "--changes", "200"]
-    if not words[0].exists():
-        print("no bench_console_server: GRAPEVINE_BENCH is off")
-        return
-    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            url, _, token = json.loads(server.stdout.readline())["link"].partition("/#token=")
-            drive(home, ["e2e/run.mjs", "--large"], GRAPEVINE_CONSOLE=url, GRAPEVINE_TOKEN=token)
-        finally:
-            server.terminate()
-
-
 if __name__ == "__main__":
     if not PAGES.exists() or CHROMIUM is None:
         print("no pages, or no chromium")
@@ -72,4 +58,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--soak"]:
         SOAK_S = sys.argv[2]
         sys.exit(cli.main([what_it_says_is_true]))
-    sys.exit(cli.main([every_page_and_action, what_it_says_is_true, ten_thousand_nodes]))
+    sys.exit(cli.main([every_page_and_action, what_it_says_is_true]))

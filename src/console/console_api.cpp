@@ -43,8 +43,10 @@ HttpResponse ConsoleApi::world(const HttpRequest& request) {
         return json_response(world_json(parts_.world, parts_.facts(), parts_.moment(), overlay));
     };
     if (overlay == Overlay::told || !request.accepts_gzip) return fresh();
-    if (!snapshot_ || snapshot_->made + kSnapshotKept < parts_.moment().now)
-        snapshot_ = {parts_.moment().now, compressed(fresh())};
+    if (!snapshot_ || snapshot_->made + kSnapshotKept < parts_.moment().now) {
+        HttpResponse response = compressed(fresh());
+        snapshot_ = {parts_.moment().now, std::move(response)};  // It counts from when it is done.
+    }
     return snapshot_->response;
 }
 
@@ -77,12 +79,15 @@ HttpResponse ConsoleApi::world_at(const HttpRequest& request) {
                               " on, an hour at most",
                           "unix_ms");
     }
-    if (past->links.size() > *links_max) {
+    const bool left_out = past->links.size() > *links_max;
+    if (left_out) {
         std::erase_if(past->links, [mesh = request.parameter("mesh")](const auto& link) {
             return link.first.kind == LinkKind::overlay && link.second.mesh != mesh;
         });
     }
-    return json_response(past_json(*past, *unix_ms));
+    json::object out = past_json(*past, *unix_ms);
+    out["overlay_left_out"] = left_out;
+    return json_response(out);
 }
 
 HttpResponse ConsoleApi::live(const HttpRequest& request) {

@@ -91,7 +91,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
         budget.memory_budget_kib = config.stack.mesh->memory_budget_kib;
-        budget_ = budget;
+        load_ = budget;
         load_interval_ = config.stack.mesh->gossip_interval;
     }
 }
@@ -202,7 +202,7 @@ void Host::begin(telemetry::Steps* boot) {
     find_addrs();
     stack_->start(announced_, now());
     relays_->set_addrs(relay_addrs());
-    if (budget_) mesh_health_.check(*stack_, health_, now());
+    if (load_) mesh_health_.check(*stack_, health_, now());
     touch();
     end_step(boot, std::move(span));
 }
@@ -315,7 +315,7 @@ void Host::finish_turn() {
     sample_load();
     judge_lag();
     leak_watch_.check();
-    if (budget_)  // Of a mesh node.
+    if (load_)  // Of a mesh node.
         mesh_health_.check(*stack_, health_, now());
     open_side_sockets();
     const auto sink = [this](const quic::Transmit& batch) { send(batch); };
@@ -379,15 +379,14 @@ void Host::arm() {
 }
 
 void Host::sample_load() {
-    if (!budget_ || now() < load_due_) return;
+    if (!load_ || now() < load_due_) return;
     load_due_ = now() + load_interval_;
     relays_->refresh();
     map_port();
     const ProcessLoad process = share_->load_of_node(now());
-    wire::Load load = *budget_;
-    load.cpu_millicores = process.cpu_millicores;
-    load.memory_kib = process.memory_kib;
-    stack_->set_load(load, now());
+    load_->cpu_millicores = process.cpu_millicores;
+    load_->memory_kib = process.memory_kib;
+    stack_->set_load(*load_, now());
 }
 
 // Every node of the loop is late with it, and says so.

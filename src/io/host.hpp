@@ -93,6 +93,8 @@ public:
     [[nodiscard]] base::TimePoint now() const { return runtime_.now(); }
     // What others are told (announced_addrs.hpp), best first.
     [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
+    // Of a mesh node: its budgets, and what it used when that was last measured. Its digest may say an older load.
+    [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
     // Where the sockets are bound: HostConfig::former of the next life.
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
     // Figures of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
@@ -164,7 +166,7 @@ private:
     LoopShare::Ref share_;
     HostListener& listener_;
     NodeTelemetry* telemetry_;
-    std::optional<wire::Load> budget_;  // Of a mesh node.
+    std::optional<wire::Load> load_;  // Of a mesh node.
     base::Duration load_interval_{};
     telemetry::Ledger ledger_;
     LeakWatch leak_watch_;

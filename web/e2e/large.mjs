@@ -1,4 +1,4 @@
-// Ten thousand nodes in a hundred meshes, of bench_console_server. `run.mjs --large` does these parts and no others.
+// Ten thousand nodes in a hundred meshes, of bench_console_server. `run.mjs --fabric=large` does these parts and no others.
 
 import { api, check, heading, query, until } from './check.mjs';
 import { checkLooks } from './axe.mjs';

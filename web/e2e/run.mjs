@@ -1,7 +1,7 @@
 // Drives every page and action of the console in a headless Chromium; prints a line a part, and exits with 1 if one
 // failed, naming all that did.
 //
-//   node e2e/run.mjs [--large] [PART...]
+//   node e2e/run.mjs [--fabric=large|relayed] [PART...]
 //
 // Environment: GRAPEVINE_CONSOLE (base URL), GRAPEVINE_TOKEN, CHROMIUM. The fabric needs two meshes and a supervisor;
 // nodes are spawned, stopped and killed in it.
@@ -12,12 +12,14 @@ import * as experiments from './experiments.mjs';
 import * as jobs from './jobs.mjs';
 import * as large from './large.mjs';
 import * as looks from './looks.mjs';
+import * as relayed from './relayed.mjs';
 import * as topology from './topology.mjs';
 import * as views from './views.mjs';
 
-const isLarge = process.argv[2] === '--large';
-const parts = isLarge ? large : { ...experiments, ...jobs, ...topology, ...views, ...actions, ...looks };
-const wanted = process.argv.slice(isLarge ? 3 : 2);
+const FABRICS = { '--fabric=large': large, '--fabric=relayed': relayed };
+const fabric = FABRICS[process.argv[2]];
+const parts = fabric ?? { ...experiments, ...jobs, ...topology, ...views, ...actions, ...looks };
+const wanted = process.argv.slice(fabric ? 3 : 2);
 const unknown = wanted.filter((name) => !(name in parts));
 if (unknown.length > 0) {
   console.error(`no such part: ${unknown.join(', ')}; there are ${Object.keys(parts).join(', ')}`);

@@ -208,6 +208,18 @@ export async function a_page_that_slept_does_not_show_yesterday_as_now({ page, o
   await page.getByText(/The clock of this browser is 1 d [12] h ahead/).waitFor();
 }
 
+export async function a_stream_that_lags_is_not_live({ page, open }) {
+  await page.addInitScript(() => {
+    const add = EventSource.prototype.addEventListener;
+    const late = (data) => JSON.stringify({ now_unix_ms: JSON.parse(data).now_unix_ms - 20_000 });
+    EventSource.prototype.addEventListener = function (kind, listener) {
+      return add.call(this, kind, (event) => listener(kind === 'beat' ? { data: late(event.data) } : event));
+    };
+  });
+  await open('/');
+  await page.getByText(/changes come later and later/).waitFor();
+}
+
 export async function a_fabric_that_outruns_the_page_is_said({ page, open }) {
   await page.route('**/api/live*', (route) =>
     route.fulfill({ contentType: 'text/event-stream', body: 'event: reset\ndata: {}\n\n' }),

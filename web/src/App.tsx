@@ -60,7 +60,7 @@ export function App(): React.JSX.Element {
   return (
     <Shell route={route}>
       <VerdictBar />
-      <Boundary key={route.page}>
+      <Boundary key={`${route.page}/${route.rest}`}>
         <View route={route} />
       </Boundary>
     </Shell>

@@ -130,6 +130,16 @@ describe('WorldStore', () => {
     expect(store.history.rate('a')).toBe(10);
   });
 
+  it('does not take links that were left out for none', () => {
+    const store = new WorldStore(() => 0);
+    store.replace(world({ links: [], overlay_left_out: true }), 0);
+    expect([store.knowsLinksOf('a'), store.knowsLinksOf('')]).toEqual([false, false]);
+    store.setOverlay('a', [link('a', 'b')]);
+    expect([store.knowsLinksOf('a'), store.knowsLinksOf('b')]).toEqual([true, false]);
+    store.setOverlay('mesh1', []);
+    expect([store.knowsLinksOf('b'), store.linksOf('a')]).toEqual([true, []]);
+  });
+
   it('keeps no more than its bounds', () => {
     let now = 0;
     const store = new WorldStore(() => now);

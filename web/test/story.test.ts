@@ -50,6 +50,11 @@ describe('time on the network', () => {
     expect(crossingsOf([sent, { ...handled, offset_ns: 60e9 }])[0]).toMatchObject({ ns: 2e6, pieces: [] });
   });
 
+  it('leaves out what the caller did first', () => {
+    const resolved = span({ span_id: '4', parent_span_id: '1', kind: 'client', node: 'A', duration_ns: 0.5e6 });
+    expect(crossingsOf([sent, resolved, handled])).toMatchObject([{ ns: 1.5e6, pieces: [{ from_ns: 0.5e6 }, {}] }]);
+  });
+
   it('is not guessed where two answered, or the caller did not wait', () => {
     expect(crossingsOf([sent, handled, { ...handled, span_id: '3' }])).toEqual([]);
     expect(crossingsOf([sent, { ...handled, duration_ns: 9e6 }])).toEqual([]);

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AlertRow, MessageSample, MetricSeries, World } from '../src/core/contract';
+import { oddMessages } from '../src/live/messages';
 import { WorldStore } from '../src/live/store';
 import { noticedText } from '../src/pages/FaultNote';
 import { find } from '../src/search/find';
@@ -178,6 +179,33 @@ describe('rates of messages', () => {
         ],
       }) as MetricSeries;
     expect([...ratesOf([series('a', 20, 100), series('a', 0, 40), series('b', 90, 3)])]).toEqual([['a', 3]]);
+  });
+});
+
+describe('messages that are worth a look', () => {
+  const many = (count: number, more: Partial<MessageSample>): MessageSample[] =>
+    Array.from(
+      { length: count },
+      () => ({ unix_ms: 0, name: 'm.t', to: 'a', outcome: 'acknowledged', latency_us: 500, ...more }) as MessageSample,
+    );
+
+  it('are those far slower than most, and lead to who got them', () => {
+    const messages = [
+      ...many(90, {}),
+      ...many(8, { to: 'b', latency_us: 300_000 }),
+      ...many(2, { to: '', outcome: 'deadline' }),
+    ];
+    expect(oddMessages(messages, 0)).toEqual({ of: 100, slow: 8, failed: 2, longest_us: 300_000, mostly: 'b' });
+    expect(oddMessages(messages, 61_000)).toBeNull();
+  });
+
+  it('are not a few, nor those of a handler that is always slow', () => {
+    expect(
+      oddMessages(
+        [...many(90, {}), ...many(4, { latency_us: 300_000 }), ...many(30, { name: 'm.slow', latency_us: 2e6 })],
+        0,
+      ),
+    ).toBeNull();
   });
 });
 

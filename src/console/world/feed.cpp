@@ -164,6 +164,7 @@ void Feed::on_answer(const Id& id, Question question, std::string_view line) {
         if (const auto rows = decode_directory(line, runtime_.now())) world_.on_directory(id, *rows, moment());
     } else if (const auto neighbors = decode_neighbors(line)) {
         world_.on_neighbors(id, *neighbors, moment());
+        if (const auto load = decode_load(line)) world_.on_load(id, *load, moment());
         if (const auto issues = decode_issues(line)) world_.on_issues(id, *issues, moment());
     }
     changed_();

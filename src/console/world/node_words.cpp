@@ -52,6 +52,11 @@ std::uint32_t small_number(const json::object& object, std::string_view name) {
         std::min<std::uint64_t>(number(object, name), std::numeric_limits<std::uint32_t>::max()));
 }
 
+Load load_of(const json::object& object) {
+    return {small_number(object, "cpu_millicores"), small_number(object, "cpu_budget_millicores"),
+            small_number(object, "memory_kib"), small_number(object, "memory_budget_kib")};
+}
+
 KnownVia via_of(std::string_view text) {
     return text == "self" ? KnownVia::self : text == "sync" ? KnownVia::sync : KnownVia::gossip;
 }
@@ -71,8 +76,7 @@ base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint 
         return base::invalid("directory: the row of " + id->short_hex() + " has no name or no mesh");
     digest.addrs = texts_of(*object, "addrs");
     digest.neighbors = ids_of(*object, "neighbors");
-    digest.load = {small_number(*object, "cpu_millicores"), small_number(*object, "cpu_budget_millicores"),
-                   small_number(*object, "memory_kib"), small_number(*object, "memory_budget_kib")};
+    digest.load = load_of(*object);
     digest.sequence = number(*object, "sequence");
     digest.started_unix_ms = number(*object, "started_unix_ms");
     digest.messages_sent = number(*object, "messages_sent");
@@ -171,6 +175,16 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
         issue.text = io::string_member(*row, "text").value_or("").substr(0, kIssueTextMax);
     }
     return out;
+}
+
+std::optional<LoadFact> decode_load(std::string_view line) {
+    const auto object = io::parse_json_object("status", line);
+    const json::value* load = object ? object->if_contains("load") : nullptr;
+    const json::value* figures = object ? object->if_contains("figures") : nullptr;
+    if (load == nullptr || !load->is_object() || figures == nullptr || !figures->is_object()) return std::nullopt;
+    const LoadFact out{load_of(load->get_object()), number(figures->get_object(), "gossip.payload_sent"),
+                       number(figures->get_object(), "gossip.payload_received")};
+    return out.load.memory_kib == 0 ? std::nullopt : std::optional(out);  // It has not measured yet.
 }
 
 std::optional<MeshEvent> decode_event(const json::object& object) {

@@ -25,6 +25,8 @@ base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, 
 base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line);
 // The node's issues in the same answer; none where it says nothing of its health, as an older one.
 base::Result<std::vector<IssueFact>> decode_issues(std::string_view line);
+// Its load in the same answer; nothing where it says none, as an older one.
+std::optional<LoadFact> decode_load(std::string_view line);
 // A line of `watch`; nothing for one that does not concern the world.
 std::optional<MeshEvent> decode_event(const boost::json::object& object);
 

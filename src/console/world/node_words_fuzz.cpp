@@ -73,6 +73,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             auto world = world_with_viewer();
             world.on_issues({}, *issues, kAt);
         }
+        if (const auto load = console::decode_load(line)) world_with_viewer().on_load({}, *load, kAt);
         const auto neighbors = console::decode_neighbors(line);
         GRAPEVINE_ASSERT(!neighbors || neighbors->size() <= console::kIdsOfRowMax, "lists are bounded");
     }

@@ -165,26 +165,17 @@ void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
         fresh.digest = row.digest;
         fresh.digest.source = viewer;
         if (fresh.digest.neighbors.size() > kNeighborsMax) fresh.digest.neighbors.resize(kNeighborsMax);
+        if (known == nullptr || !keep_answer(row.id, known->digest, fresh.digest, at))
+            remember_load(row.id, row.digest, at);
         put(row.id, std::move(fresh), at);
     }
     refresh(row.id, at);
     if (newer) {
         relink(row.id, at);
         tell_arrival(row, viewer, at);
-        remember_load(row, at);
     } else if (infos_[row.id].missed) {
         tell_arrival(row, viewer, at);  // After a partition it may be back with the digest that it had.
     }
-}
-
-void World::remember_load(const DirectoryRow& row, const Moment& at) {
-    const Digest& digest = row.digest;
-    const auto age = static_cast<std::uint64_t>(std::max(at.now - digest.heard, base::Duration::zero()) /
-                                                std::chrono::milliseconds(1));
-    std::deque<LoadPoint>& loads = infos_[row.id].loads;
-    loads.push_back({at.wall.unix_ms - std::min(age, at.wall.unix_ms), digest.load.cpu_millicores,
-                     digest.load.memory_kib, digest.messages_sent + digest.messages_received, digest.messages_sent});
-    if (loads.size() > kLoadsMax) loads.pop_front();
 }
 
 bool World::mesh_known(const std::string& mesh) const {

@@ -19,6 +19,8 @@
 //  6. The timeline says once a life that a node joined, when its first digest comes: newcomers tell of everybody whom
 //     they learn of. Of nodes that are older than this console it says nothing.
 //  7. Versions begin at `first`, so that one of another life (which began earlier) is not mistaken for one of this.
+//  8. An idle node says no new digest. So the load of one that can be asked is what it answers; for kAnswerFresh, a
+//     digest of the same life does not replace that.
 
 #include <array>
 #include <cstddef>
@@ -59,6 +61,7 @@ public:
     static constexpr base::Duration kUnknownShown = std::chrono::hours(1);
     static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // More is an alert.
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
+    static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
     static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);  // All of its directory is here; rule 6.
 
     struct Counters {
@@ -78,6 +81,7 @@ public:
     void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) override;
     void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) override;
     void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) override;
+    void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) override;
     void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) override;
     void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) override;
     void on_process(const ProcessFact& process, const Moment& at) override;
@@ -145,7 +149,8 @@ private:
         std::uint64_t life = 0;                 // started_unix_ms of the last life whose beginning was told.
         std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
         std::deque<LoadPoint> loads;
-        std::vector<Id> said;          // Neighbours by its own word, sorted.
+        std::optional<base::TimePoint> answered;  // With its load.
+        std::vector<Id> said;                     // Neighbours by its own word, sorted.
         std::uint64_t ended_with = 0;  // The sequence of its digest when its process ended: that one says nothing more.
         base::TimePoint since{};
     };
@@ -157,7 +162,6 @@ private:
     // world.cpp
     [[nodiscard]] bool add_view(const Id& viewer, const std::string& mesh, Seat seat);
     void learn(const DirectoryRow& row, const Id& viewer, const Moment& at);
-    void remember_load(const DirectoryRow& row, const Moment& at);
     void tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment& at);
     void refresh(const Id& id, const Moment& at);
     void put(const Id& id, NodeRow row, const Moment& at);
@@ -171,6 +175,9 @@ private:
     void count_mesh(const NodeRow* before, const NodeRow* after, const Moment& at);
     void put_mesh(const std::string& mesh, const MeshRow& row);
     void tidy(const Moment& at);
+    // world_loads.cpp
+    [[nodiscard]] bool keep_answer(const Id& id, const Digest& known, Digest& fresh, const Moment& at);
+    void remember_load(const Id& id, const Digest& digest, const Moment& at);
     // world_processes.cpp
     void set_process(const Id& id, ProcessState state, const Moment& at);
     void show_unheard(const Id& id, const ProcessFact& process, const Moment& at);

@@ -128,7 +128,7 @@ void World::check_splits(const Moment& at) {
         split.split = true;
         put_mesh(mesh, split);
         set_alert("mesh_split", mesh, Severity::critical,
-                  mesh + ": its nodes have disagreed about who is in it for " +
+                  mesh + ": its nodes have disagreed about who is in it for over " +
                       std::to_string(kSplitAfter / std::chrono::seconds(1)) + " s",
                   at);
     }

@@ -25,6 +25,12 @@ struct NeighborFact {
     friend bool operator==(const NeighborFact&, const NeighborFact&) = default;
 };
 
+// What a node uses now, by its own word.
+struct LoadFact {
+    Load load;
+    std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this life.
+};
+
 // Something that is wrong with a node, by its own word (docs/health.md).
 struct IssueFact {
     std::string code;
@@ -102,6 +108,7 @@ public:
     virtual void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) = 0;
     // All overlay neighbours of a viewer.
     virtual void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) = 0;
+    virtual void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) = 0;
     // All that is wrong with a viewer.
     virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;

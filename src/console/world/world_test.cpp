@@ -343,6 +343,20 @@ TEST_F(WorldTest, ThePastIsAsItWas) {
     EXPECT_FALSE(world_.at(kept.front().unix_ms - 1)) << "before it began to look";
 }
 
+TEST_F(WorldTest, TheLoadOfANodeThatAnswersIsItsAnswer) {
+    const auto cpu = [&] { return world_.nodes().find(id_of(1))->digest.load.cpu_millicores; };
+    view(1, {row_of(1, 1)});
+    pass(std::chrono::minutes(5));
+    world_.on_load(id_of(1), {{70, 50, 1, 0}, 0, 0}, at_);
+    EXPECT_EQ(world_.nodes().find(id_of(1))->digest.heard, at_.now);
+    EXPECT_NE(alert("cpu_budget:" + id_of(1).hex()), nullptr);
+    view(1, {row_of(1, 2)});
+    EXPECT_EQ(cpu(), 70U);
+    pass(World::kAnswerFresh);
+    view(1, {row_of(1, 3)});
+    EXPECT_EQ(cpu(), 0U);
+}
+
 TEST_F(WorldTest, ALinkIsRelayedWhileEitherEndSaysSo) {
     view(1, {row_of(1, 1, {2}), row_of(2, 1, {1})});
     EXPECT_FALSE(link(1, 2)->path);

@@ -46,6 +46,14 @@ json::object row_object(const stack::DirectoryRow& row) {
             {"suspected_by", ids_of(row.suspected_by)}};
 }
 
+json::value load_value(const std::optional<wire::Load>& load) {
+    if (!load) return nullptr;
+    return json::object{{"cpu_millicores", load->cpu_millicores},
+                        {"memory_kib", load->memory_kib},
+                        {"cpu_budget_millicores", load->cpu_budget_millicores},
+                        {"memory_budget_kib", load->memory_budget_kib}};
+}
+
 json::object neighbor_object(const stack::NeighborRow& row) {
     return {{"id", row.id.hex()},
             {"name", row.name},
@@ -260,6 +268,7 @@ std::string encode_status(Host& host, const NodeRecord& record, const ControlSer
                      {"uptime_ms", now_ms > record.started_unix_ms ? now_ms - record.started_unix_ms : 0},
                      {"directory_size", host.stack().node().directory(host.now()).size()},
                      {"neighbors", array_of(host.stack().neighbors(host.now()), neighbor_object)},
+                     {"load", load_value(host.load())},
                      {"health", health_object(host)},
                      {"allows_faults", faults != nullptr},
                      {"faults", array_of(faults != nullptr ? faults->active() : std::vector<ActiveFault>(),

@@ -43,19 +43,20 @@ export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T>
   return (await response.json()) as T;
 }
 
-export async function postJson<T>(path: string, body: unknown): Promise<T> {
+export async function postJson<T>(path: string, body: unknown, signal?: AbortSignal): Promise<T> {
   const response = await fetch(path, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json', ...bearer() },
     body: JSON.stringify(body),
+    ...(signal ? { signal } : {}),
   });
   if (!response.ok) throw await failure(response);
   return (await response.json()) as T;
 }
 
 // Gives the token for a cookie that lets look, where there is one to be had.
-export async function openSession(): Promise<void> {
-  if (window.location.protocol === 'https:' && currentToken() !== null) await postJson('/api/session', {});
+export async function openSession(signal: AbortSignal): Promise<void> {
+  if (window.location.protocol === 'https:' && currentToken() !== null) await postJson('/api/session', {}, signal);
 }
 
 // A path with its parameters; those that are empty are left out.
@@ -71,7 +72,7 @@ export function withParameters(path: string, parameters: Record<string, string |
 export function messageOf(error: unknown): string {
   if (error instanceof ApiError) return error.message;
   if (error instanceof DOMException && error.name === 'TimeoutError')
-    return 'the console does not answer in time; does its process hang?';
+    return 'the console does not answer in time; its process may hang, or the network is too slow';
   if (error instanceof TypeError) return 'the console does not answer; is `grapevine console` still running?';
   return error instanceof Error ? error.message : String(error);
 }

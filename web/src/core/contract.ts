@@ -146,6 +146,7 @@ export type PastNode = Pick<NodeRow, 'id' | 'name' | 'mesh' | 'type' | 'state'> 
 
 export interface PastWorld {
   unix_ms?: number;
+  overlay_left_out?: boolean; // But for the mesh that was asked for.
   nodes: PastNode[];
   links: LinkRow[];
 }

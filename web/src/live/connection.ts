@@ -10,6 +10,7 @@
 // 6. A hidden page gets no frames, so it applies what came once a second.
 // 7. It is live once the stream has told what changed since the world was loaded, and no sooner. What comes after a long
 //    silence may have waited for a page that slept, so it is not believed: all is loaded anew.
+// 8. So it is if a beat is SILENT_MAX_MS later than the earliest one: the network is too slow for the stream.
 
 import type {
   Delta,
@@ -30,6 +31,7 @@ const RETRY_MAX_MS = 8000;
 export const SILENT_MAX_MS = 7000;
 export const LINKS_MAX = 8000; // Some 2,500 nodes. Of more, the overlay is left out (overlay.ts).
 const RESETS_MAX = 2; // In a row. After so many, the page is too slow for its fabric.
+const PATIENCE = 4;
 const CLOCK_STEP_MS = 1000;
 
 function listOf<T>(data: string, member: string): T[] {
@@ -47,6 +49,7 @@ export class Connection {
   private silenceTimer: number | null = null;
   private heardAt = { monotonic: performance.now(), wall: Date.now() };
   private resets = 0;
+  private serverAtZero = 0; // Its wall clock when performance.now() was zero, by the word that came soonest.
   private queue: (() => void)[] = [];
   private scheduled = false;
   private ended = false;
@@ -85,9 +88,12 @@ export class Connection {
 
   private async load(): Promise<void> {
     try {
-      const world = await getJson<World>(`/api/world?links_max=${LINKS_MAX}`, AbortSignal.timeout(SILENT_MAX_MS));
+      // Each try gets longer, since a large fabric may need that on a slow network.
+      const patience = AbortSignal.timeout(SILENT_MAX_MS + PATIENCE * (this.retryMs - RETRY_FIRST_MS));
+      const world = await getJson<World>(`/api/world?links_max=${LINKS_MAX}`, patience);
+      this.serverAtZero = world.now_unix_ms - performance.now();
       if (this.ended) return;
-      await openSession();
+      await openSession(AbortSignal.timeout(SILENT_MAX_MS));
       if (this.ended) return;
       this.queue = [];
       this.store.replace(world, Date.now());
@@ -109,7 +115,7 @@ export class Connection {
   // What was done to the nodes before this stream began. Without a supervisor there is nothing to be had.
   private async loadExperiments(): Promise<void> {
     if (!this.store.supervisor.present) return;
-    const answer = await getJson<Experiments>('/api/experiments').catch(() => null);
+    const answer = await getJson<Experiments>('/api/experiments', AbortSignal.timeout(SILENT_MAX_MS)).catch(() => null);
     if (answer && !this.ended) this.enqueue(() => this.store.setExperiments(answer));
   }
 
@@ -149,7 +155,12 @@ export class Connection {
     on('messages', (data) => this.store.addMessages(listOf<MessageSample>(data, 'messages')));
     on('experiments', (data) => this.store.addExperiments(listOf<ExperimentNews>(data, 'experiments')));
     on('beat', (data) => {
-      const ahead = (JSON.parse(data) as { now_unix_ms: number }).now_unix_ms - this.heardAt.wall;
+      const atZero = (JSON.parse(data) as { now_unix_ms: number }).now_unix_ms - this.heardAt.monotonic;
+      if (atZero < this.serverAtZero - SILENT_MAX_MS)
+        this.failed('changes come later and later: the network or this browser is too slow for this fabric');
+      this.serverAtZero = Math.max(this.serverAtZero, atZero);
+      const ahead = this.serverAtZero + performance.now() - Date.now();
+      if (!this.store.experiments.known) void this.loadExperiments();
       if (Math.abs(ahead - this.store.clockAheadMs) > CLOCK_STEP_MS) this.store.clockAheadMs = ahead;
     });
     stream.addEventListener('reset', () => {

@@ -140,6 +140,13 @@ export class ExperimentLog {
     this.revision += 1;
   }
 
+  // Whatever was at work may have ended unseen.
+  forget(): void {
+    this.runs.clear();
+    this.known = false;
+    this.revision += 1;
+  }
+
   add(told: ExperimentNews[]): void {
     for (const { run, news } of told) {
       const known = this.runs.get(run.id);

@@ -1,10 +1,14 @@
-// What is asked for rather than streamed: kept while its successor is on the way, asked again at an interval.
+// What is asked for rather than streamed, again at an interval. An answer stays while its successor is on the way, and
+// goes when that fails: nothing old is kept to be shown as new.
 
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { getJson, messageOf } from '../core/api';
 
+const PATIENCE_MS = 15_000;
+
 export interface Fetched<T> {
   data: T | undefined;
+  isOfPathBefore: boolean;
   error: string | null;
   loading: boolean;
   again: () => void;
@@ -15,11 +19,13 @@ export function useFetched<T>(path: string | null, everyMs?: number): Fetched<T>
     queryKey: [path],
     enabled: path !== null,
     placeholderData: keepPreviousData,
+    gcTime: 0,
     refetchInterval: everyMs ?? false,
-    queryFn: ({ signal }) => getJson<T>(path ?? '', signal),
+    queryFn: ({ signal }) => getJson<T>(path ?? '', AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])),
   });
   return {
-    data: query.data,
+    data: query.error ? undefined : query.data,
+    isOfPathBefore: query.isPlaceholderData,
     error: query.error ? messageOf(query.error) : null,
     loading: query.isPending && path !== null,
     again: () => void query.refetch(),

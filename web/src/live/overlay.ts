@@ -11,18 +11,18 @@ const EVERY_MS = 2000;
 // Keeps the links of a mesh, or else of a node, in the store. Returns what is to be said if they are not all there.
 export function useOverlay(store: WorldStore, { mesh, node }: { mesh?: string; node?: string | null }): string | null {
   const asks = store.overlayLeftOut && Boolean(mesh || node);
-  const { data, error } = useFetched<Links>(
+  const { data, error, isOfPathBefore } = useFetched<Links>(
     asks ? withParameters('/api/links', mesh ? { mesh } : { node }) : null,
     EVERY_MS,
   );
-  const links = asks && !error ? data?.links : undefined;
+  const links = asks && !isOfPathBefore ? data?.links : undefined;
   useEffect(() => {
     if (!links) return undefined;
-    store.setOverlay(links);
+    store.setOverlay(mesh || node || '', links);
     return () => {
-      if (store.overlayLeftOut) store.setOverlay([]);
+      if (store.overlayLeftOut) store.setOverlay('', []);
     };
-  }, [store, store.loads, links]);
+  }, [store, store.loads, links, mesh, node]);
   if (!asks) return null;
   if (error) return `Links are not known: ${error}`;
   return data && data.left_out > 0 ? `${data.left_out} more links are too many to be shown.` : null;

@@ -122,6 +122,7 @@ export class WorldStore {
   revision = 0; // Grows with every change; for useSyncExternalStore.
 
   private readonly names = new Map<string, string>(); // Of those that are gone, too.
+  private overlayOf = '';
   private readonly linkKeys = new SetMap(); // By the id of an end.
   private readonly alertIds = new SetMap(); // By the id of a node.
   private readonly rosters = new Map<string, string[]>();
@@ -156,6 +157,8 @@ export class WorldStore {
     this.meshes.clear();
     for (const mesh of world.meshes) this.meshes.set(mesh.name, mesh);
     this.overlayLeftOut = world.overlay_left_out === true;
+    this.experiments.forget();
+    this.setHurt(this.experiments.hurtNow());
     this.alerts.clear();
     this.alertIds.clear();
     this.fill(world);
@@ -163,9 +166,11 @@ export class WorldStore {
   }
 
   // A moment of the past: no ages, no deltas.
-  replacePast(past: PastWorld): void {
+  replacePast(past: PastWorld, mesh = ''): void {
     const nodes = past.nodes.map((node) => ({ ...NOT_KEPT, trouble: troubleThen(node), ...node }));
     this.fill({ nodes, links: past.links });
+    this.overlayLeftOut = past.overlay_left_out === true;
+    this.overlayOf = mesh;
   }
 
   private fill(world: { nodes: NodeRow[]; links: LinkRow[] }): void {
@@ -175,6 +180,7 @@ export class WorldStore {
     for (const table of [this.links, this.linkKeys, this.relayed, this.deliveries]) table.clear();
     for (const node of world.nodes) this.put(node);
     for (const link of world.links) this.putLink(link);
+    this.overlayOf = '';
     this.loads += 1;
     this.loaded = true;
     this.pending.structure = true;
@@ -202,8 +208,17 @@ export class WorldStore {
     return true;
   }
 
-  // These are all links of the overlay from now on.
-  setOverlay(links: LinkRow[]): void {
+  // Whether the store has all links of this mesh, or of the node with this id.
+  knowsLinksOf(subject: string): boolean {
+    return (
+      !this.overlayLeftOut ||
+      (this.overlayOf !== '' && [subject, this.nodes.get(subject)?.mesh].includes(this.overlayOf))
+    );
+  }
+
+  // These are all links of the overlay from now on: those of a mesh, or of the node with this id.
+  setOverlay(subject: string, links: LinkRow[]): void {
+    this.overlayOf = subject;
     for (const link of this.links.values()) if (link.kind === 'overlay') this.dropLink(link);
     for (const link of links) this.putLink(link);
     this.revision += 1;

@@ -2,20 +2,35 @@
 
 import { withParameters } from '../core/api';
 import type { NodeDetail } from '../core/contract';
-import { clock, microseconds } from '../core/format';
+import { age, clock, microseconds } from '../core/format';
 import { href } from '../core/route';
 import { useFetched } from '../live/fetched';
 import { useWorld } from '../live/hooks';
+import { messageKey, useMessages } from '../live/messages';
 import { linkKey, type WorldStore } from '../live/store';
 import { isBetween, otherEnd } from '../topology/links';
 import { Facts, LinkFacts } from '../topology/Tip';
 import { Link } from '../ui/Link';
 import { OutcomeBadge } from '../ui/marks';
-import { messageKey, useMessages } from './Messages';
 import { Panel } from './NodePanel';
 import { natText } from './NodePaths';
 
 const MESSAGES_SHOWN = 6;
+const RANDOM_PORTS = ['random_ports', 'not_guessed'];
+
+// The obstacle is the last part of a verdict.
+function reasonOf(verdict: string): string {
+  const reason = verdict.split('only a relay leads there: ').pop() ?? '';
+  return reason.charAt(0).toUpperCase() + reason.slice(1);
+}
+
+// Of one end, by what it says of the other.
+function lostText(other: NodeDetail | undefined): string | undefined {
+  const connections = other?.why?.connections?.filter((each) => each.packets_lost !== undefined) ?? [];
+  if (connections.length === 0) return undefined;
+  const lost = connections.reduce((sum, each) => sum + (each.packets_lost ?? 0), 0);
+  return `${lost} that it sent on this link, in ${age(Math.max(...connections.map((each) => each.since_ms)))}`;
+}
 
 export function LinkPanel({
   ends: [a, b],
@@ -32,7 +47,8 @@ export function LinkPanel({
     <Panel label="Selected link" onClose={onClose}>
       {links.length === 0 && (
         <p className="subject">
-          {store.nameOf(a)} and {store.nameOf(b)} have no link {isNow ? 'now' : 'at that moment'}.
+          {store.nameOf(a)} and {store.nameOf(b)}
+          {!store.knowsLinksOf(a) ? ': their link is not loaded.' : isNow ? ' have no link now.' : ' had no link then.'}
         </p>
       )}
       {links.map((link) => (
@@ -53,9 +69,10 @@ function Ends({ a, b, store }: { a: string; b: string; store: WorldStore }): Rea
       {hindered && (
         <>
           <h2>Why it is not direct</h2>
-          <p className="said">
-            {hindered.by} says: {hindered.verdict}.
-          </p>
+          <p className="said">{reasonOf(hindered.verdict ?? '')}.</p>
+          {RANDOM_PORTS.includes(hindered.obstacle ?? '') && (
+            <p className="note">A port that one of the routers forwards would make it direct.</p>
+          )}
         </>
       )}
       <h2>Its ends</h2>
@@ -65,6 +82,7 @@ function Ends({ a, b, store }: { a: string; b: string; store: WorldStore }): Rea
           <Facts
             rows={[
               ['NAT', ends[i] && natText(ends[i].network)],
+              ['Packets lost', lostText(ends[1 - i])],
               ['Fault', store.hurtNodes.get(id)],
             ]}
           />

@@ -1,32 +1,17 @@
 // Deliveries as they end: a sample, since a console that showed all would be the busiest node.
 
-import { useEffect, useMemo, useState } from 'react';
+import { useEffect, useState } from 'react';
 import type { MessageSample } from '../core/contract';
 import { bytes, clockMs, microseconds } from '../core/format';
 import { href, useQueryChange } from '../core/route';
-import { useFetched } from '../live/fetched';
 import { useWorld } from '../live/hooks';
+import { messageKey, useMessages } from '../live/messages';
 import { isBetween } from '../topology/links';
 import { Choice, TextFilter } from '../ui/fields';
 import { Empty, Problem } from '../ui/Empty';
 import { Link } from '../ui/Link';
 import { OutcomeBadge, PathName } from '../ui/marks';
 import { Table, type Column } from '../ui/Table';
-
-export const messageKey = (m: MessageSample): string =>
-  `${m.seq ?? ''} ${m.unix_ms} ${m.trace_id} ${m.from} ${m.to} ${m.latency_us}`;
-
-// The samples that the server has kept and those that came since, newest first.
-export function useMessages(): { messages: MessageSample[]; error: string | null } {
-  const store = useWorld();
-  const stored = useFetched<{ messages: MessageSample[] }>('/api/messages?limit=500', 10_000);
-  const messages = useMemo(() => {
-    const seen = new Map<string, MessageSample>();
-    for (const each of [...store.messages, ...(stored.data?.messages ?? [])]) seen.set(messageKey(each), each);
-    return [...seen.values()].sort((a, b) => b.unix_ms - a.unix_ms).slice(0, 1000);
-  }, [store.messages, stored.data]);
-  return { messages, error: stored.error };
-}
 
 export function Messages({ query }: { query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
@@ -35,7 +20,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
   const paused = query.get('paused') === '1';
   const [one, other] = (query.get('between') ?? '').split(',');
   const [frozen, setFrozen] = useState<MessageSample[] | null>(null);
-  useEffect(() => setFrozen(paused ? live : null), [paused]);
+  useEffect(() => setFrozen(paused && live.length > 0 ? live : null), [paused, live.length > 0]);
   const text = (query.get('q') ?? '').toLowerCase();
   const outcome = query.get('outcome') ?? '';
   const all = paused && frozen ? frozen : live;

@@ -187,11 +187,9 @@ function Links({
   const links = store.linksOf(row.id).filter((link) => link.kind === 'overlay');
   return (
     <section>
-      <h2>
-        Neighbours <small>{links.length}</small>
-      </h2>
+      <h2>Neighbours {store.knowsLinksOf(row.id) && <small>{links.length}</small>}</h2>
       {links.length === 0 ? (
-        <p>No node lists it as a neighbour.</p>
+        <p>{store.knowsLinksOf(row.id) ? 'No node lists it as a neighbour.' : 'Not loaded yet.'}</p>
       ) : (
         <Scroll label="Table of neighbours">
           <table className="plain">

@@ -54,7 +54,7 @@ export function NodePanel({
         <Link to={href('messages', '', { q: store.nameOf(id) })}>Messages</Link>
       </p>
       <h2>
-        Links <small>{links.length}</small>
+        Links <small>{store.knowsLinksOf(id) ? links.length : 'not loaded'}</small>
       </h2>
       <ul className="links">
         {links.map((link) => (

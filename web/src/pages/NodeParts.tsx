@@ -90,7 +90,7 @@ export function Spans({ name }: { name: string }): React.JSX.Element {
             {(traces.data?.traces ?? []).map((trace) => (
               <tr key={trace.trace_id}>
                 <td>
-                  <Link to={href('traces', trace.trace_id)}>{trace.name}</Link>
+                  <Link to={href('traces', trace.trace_id)}>{trace.name}</Link>{' '}
                   {trace.errors > 0 && <span className="badge tone-bad">✕ {trace.errors}</span>}
                 </td>
                 <td className="number">{clockMs(trace.start_unix_us / 1000)}</td>

@@ -1,9 +1,10 @@
-// How the packets between neighbours go: directly or through a relay, and how long they take.
+// How the packets between nodes go: directly or through a relay, and how long they take.
 
 import type { LinkRow } from '../core/contract';
 import { microseconds, plural } from '../core/format';
 import { useQueryChange } from '../core/route';
 import { useWorld } from '../live/hooks';
+import { useMessages } from '../live/messages';
 import { useOverlay } from '../live/overlay';
 import { linkKey } from '../live/store';
 import { endsOf, pairOf, pathText } from '../topology/links';
@@ -16,6 +17,8 @@ import { Table, type Column } from '../ui/Table';
 import { LinkPanel } from './LinkPanel';
 import { meshesOf } from './Topology';
 
+const FAR_US = 100_000;
+
 const wayOf = (link: LinkRow): string => (link.relay ? 'relay' : link.rtt_us === undefined ? 'unknown' : 'direct');
 
 export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element {
@@ -26,12 +29,26 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
   const ends = endsOf(query.get('link'));
   const letGo = (): void => change({ link: null }, 'push');
   useEscape(letGo);
+  const { messages } = useMessages();
+  // The path between meshes is that of the last message that took it.
+  const withPath = (link: LinkRow): LinkRow => {
+    const last =
+      link.kind === 'delivery' &&
+      messages.find((each) => each.to !== '' && pairOf({ a: each.from, b: each.to }) === pairOf(link));
+    if (!last || !last.path) return link;
+    return {
+      ...link,
+      rtt_us: last.latency_us,
+      ...(last.path.startsWith('relay ') && { relay: last.path.slice('relay '.length) }),
+    };
+  };
   const nameOf = (link: LinkRow): string => `${store.nameOf(link.a)} – ${store.nameOf(link.b)}`;
   const faultOf = (link: LinkRow): string | undefined =>
     store.hurtLinks.get(linkKey(link)) ?? store.hurtNodes.get(link.a) ?? store.hurtNodes.get(link.b);
-  const all = [...store.links.values()].filter(
-    (link) => link.kind === 'overlay' && (mesh === '' || link.mesh === mesh),
-  );
+  const all = [...store.links.values()]
+    .filter((link) => mesh === '' || [link.a, link.b].some((id) => store.nodes.get(id)?.mesh === mesh))
+    .map(withPath)
+    .sort((x, y) => (nameOf(x) < nameOf(y) ? -1 : 1));
   const rows = all.filter(
     (link) =>
       (way === '' || wayOf(link) === way) &&
@@ -53,7 +70,7 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
     {
       key: 'path',
       name: 'Path',
-      sort: (link) => (link.relay ? 1e15 : 0) + (link.rtt_us ?? -1),
+      sort: (link) => (link.relay ? 4 : 0) + (link.kind === 'delivery' ? 2 : 0) + ((link.rtt_us ?? 0) > FAR_US ? 1 : 0),
       cell: (link) => (
         <span className="short">
           <PathName path={pathText(link)} />
@@ -65,12 +82,19 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
       name: 'Round trip',
       number: true,
       sort: (link) => link.rtt_us ?? -1,
-      cell: (link) => (link.rtt_us === undefined ? '–' : microseconds(link.rtt_us)),
+      cell: (link) =>
+        link.rtt_us === undefined ? (
+          '–'
+        ) : (
+          <span title={link.kind === 'delivery' ? 'Of the last message, with its handler' : undefined}>
+            {microseconds(link.rtt_us)}
+          </span>
+        ),
     },
     { key: 'role', name: 'Role', minor: true, sort: roleOf, cell: (link) => LINKS[roleOf(link)].words },
     {
       key: 'fault',
-      name: 'Fault',
+      name: 'Chaos',
       minor: true,
       sort: (link) => faultOf(link) ?? '',
       cell: (link) =>
@@ -88,10 +112,12 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
       <div className="head">
         <h1 id="title">
           Paths{' '}
-          <small>
-            {plural(all.length, 'link')}: {taking('direct')} direct, {taking('relay')} relayed
-            {taking('unknown') > 0 && `, ${taking('unknown')} not known`}
-          </small>
+          {store.knowsLinksOf(mesh) && (
+            <small>
+              {plural(all.length, 'link')}: {taking('direct')} direct, {taking('relay')} relayed
+              {taking('unknown') > 0 && `, ${taking('unknown')} not known`}
+            </small>
+          )}
         </h1>
         <div className="filters">
           <TextFilter query={query} name="q" label="Find" placeholder="node, relay" />
@@ -114,7 +140,7 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
         <div className="view">
           {store.overlayLeftOut && mesh === '' ? (
             <Empty>This fabric has too many links for one page. Choose a mesh.</Empty>
-          ) : store.loaded && rows.length === 0 ? (
+          ) : store.loaded && store.knowsLinksOf(mesh) && rows.length === 0 ? (
             <Empty>{all.length === 0 ? 'No node is known to have a neighbour.' : 'No link fits these filters.'}</Empty>
           ) : (
             <Table label="Links" columns={columns} rows={rows} keyOf={linkKey} query={query} first="-path" tall />

@@ -2,10 +2,12 @@
 
 import type { ServiceCall, Services as Answer } from '../core/contract';
 import { count, microseconds, perSecond } from '../core/format';
+import { href } from '../core/route';
 import { useFetched } from '../live/fetched';
 import { useWorld } from '../live/hooks';
 import { Choice } from '../ui/fields';
 import { Empty, Problem } from '../ui/Empty';
+import { Link } from '../ui/Link';
 import { Table, type Column } from '../ui/Table';
 
 const ROW = 34;
@@ -22,7 +24,12 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
   const calls = services.data?.calls ?? [];
   const columns: Column<ServiceCall>[] = [
     { key: 'from', name: 'Caller', sort: (c) => c.from, cell: (c) => c.from },
-    { key: 'to', name: 'Called', sort: (c) => c.to, cell: (c) => c.to },
+    {
+      key: 'to',
+      name: 'Called',
+      sort: (c) => c.to,
+      cell: (c) => <Link to={href('messages', '', { q: c.to, sort: '-latency' })}>{c.to}</Link>,
+    },
     { key: 'rate', name: 'Calls', number: true, sort: (c) => c.count, cell: (c) => perSecond(c.count / since) },
     { key: 'count', minor: true, name: 'All', number: true, sort: (c) => c.count, cell: (c) => count(c.count) },
     {
@@ -47,7 +54,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">
-          Services <small>by the spans of deliveries</small>
+          Services <small>traced messages that arrived</small>
         </h1>
         <div className="filters">
           <Choice

@@ -383,7 +383,7 @@ function Scrubber({ at, events }: { at: string | null; events: readonly Timeline
 const everyone = (): boolean => true;
 
 function Then({ at }: { at: string }): React.JSX.Element {
-  const { store, error } = usePast(at);
+  const { store, moment, error } = usePast(at);
   const [selected, onSelect] = useState<string | null>(null);
   const meshHref = useCallback(
     (mesh: string, node?: string) => href('topology', '', { at, mesh, node: node ?? null }),
@@ -405,8 +405,8 @@ function Then({ at }: { at: string }): React.JSX.Element {
   return (
     <div className="then-stage" role="group" aria-label={`The fabric at ${dateAndClock(Number(at))}`}>
       <p>
-        <Link to={href('topology', '', { at })}>At {clock(Number(at))}</Link>
-        {!view ? '…' : ill.length === 0 ? ' nothing was wrong with any node.' : `: ${someOf(ill, 3)}.`}
+        <Link to={href('topology', '', { at })}>At {clock(moment)}</Link>
+        {!view ? '…' : ill.length === 0 ? ' no node was down or suspected.' : `: ${someOf(ill, 3)}.`}
       </p>
       {error && <Problem error={error} />}
       {store && !view && (

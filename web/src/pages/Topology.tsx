@@ -27,23 +27,27 @@ import { Link } from '../ui/Link';
 import { LinkPanel } from './LinkPanel';
 import { NodePanel } from './NodePanel';
 
-// Of a large fabric, it has the links of `mesh` only.
-export function usePast(at: string | null, mesh = ''): { store: WorldStore | null; error: string | null } {
+// Of a large fabric, it has the links of `mesh` only. `moment` is that of the store, which may still be the one before `at`.
+export function usePast(
+  at: string | null,
+  mesh = '',
+): { store: WorldStore | null; moment: number; error: string | null } {
   const { store: present } = useLive();
   const past = useFetched<PastWorld>(
     at === null ? null : withParameters('/api/world/at', { unix_ms: at, links_max: LINKS_MAX, mesh }),
   );
+  const moment = past.data?.unix_ms ?? Number(at);
   const held = useRef<WorldStore | null>(null);
   const store = useMemo(() => {
     if (!past.data || at === null) return null;
     const kept = held.current ?? new WorldStore();
     held.current = kept;
-    kept.replacePast(past.data);
-    kept.setHurt(present.experiments.hurtAt(Number(at)));
+    kept.replacePast(past.data, past.isOfPathBefore ? '' : mesh);
+    kept.setHurt(present.experiments.hurtAt(moment));
     queueMicrotask(() => kept.flush());
     return kept;
-  }, [past.data, at]);
-  return { store, error: past.error };
+  }, [past.data, past.isOfPathBefore, at === null]);
+  return { store, moment, error: past.error };
 }
 
 export function meshesOf(store: WorldStore): string[] {
@@ -123,7 +127,8 @@ export function Topology({ query }: { query: URLSearchParams }): React.JSX.Eleme
       </div>
       {at !== null && (
         <p className="banner then">
-          As it was at <b>{dateAndClock(Number(at))}</b>. <Link to={href('topology')}>Back to now</Link>
+          As it was at <b>{dateAndClock(past.moment)}</b>. Of the past, only states and links are kept: no load, no
+          problems that nodes reported, and no splits. <Link to={href('topology')}>Back to now</Link>
         </p>
       )}
       {isLevel(asked) && asked !== level && (
@@ -152,6 +157,9 @@ export function Topology({ query }: { query: URLSearchParams }): React.JSX.Eleme
               />
             )}
             {level === 'meshes' && <MeshTiles {...view} />}
+            {level !== 'meshes' && view.store.overlayLeftOut && mesh === '' && (
+              <p className="note">Links are too many to follow: select a node, or choose a mesh.</p>
+            )}
             <Legend level={level} types={world.types.keys()} active={filter.type} />
           </div>
           {(selected || ends || level !== 'cards') && (

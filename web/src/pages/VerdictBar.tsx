@@ -1,10 +1,11 @@
 // The first line of each page: how it stands, who is to blame, and what can be done about it at once.
 
-import { useState } from 'react';
+import { useMemo, useState } from 'react';
 import type { AlertRow } from '../core/contract';
-import { age, plural } from '../core/format';
+import { age, microseconds, plural } from '../core/format';
 import { href } from '../core/route';
 import { useFreshness, useSeconds, useWorld } from '../live/hooks';
+import { oddMessages, useMessages } from '../live/messages';
 import type { HeldNode } from '../live/store';
 import { Link } from '../ui/Link';
 import { OverallBadge } from '../ui/marks';
@@ -30,13 +31,35 @@ export function VerdictBar(): React.JSX.Element {
           {alert ? 'All alerts' : seen > 0 ? 'Those that were seen' : 'Alerts and sources'}
         </Link>
       )}
-      {live && store.relayed.size > 0 && (
+      {live && !store.overlayLeftOut && store.relayed.size > 0 && (
         <Link to={href('paths', '', { path: 'relay' })} className="relayed">
           <span aria-hidden="true">⇄</span> {plural(store.relayed.size, 'link')} relayed
         </Link>
       )}
+      {live && <OddMessages now={now} />}
       <FaultNote />
     </div>
+  );
+}
+
+// All nodes can be members while what they send is late or lost.
+function OddMessages({ now }: { now: number }): React.JSX.Element | null {
+  const store = useWorld();
+  const { messages } = useMessages();
+  const odd = useMemo(() => oddMessages(messages, now), [messages, now]);
+  if (!odd) return null;
+  const what = [
+    odd.failed > 0 && `${odd.failed} failed`,
+    odd.slow > 0 && `${odd.slow} were slow, up to ${microseconds(odd.longest_us)}`,
+  ];
+  return (
+    <p className="odd">
+      Of {odd.of} traced messages in the last minute, {what.filter(Boolean).join(' and ')}; most of these went to{' '}
+      {store.nameOf(odd.mostly)}.{' '}
+      <Link to={href('messages', '', odd.failed > odd.slow ? { outcome: 'failed' } : { sort: '-latency' })}>
+        See them
+      </Link>
+    </p>
   );
 }
 

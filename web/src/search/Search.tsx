@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef, useState } from 'react';
 import type { MetricSummary } from '../core/contract';
 import { href, navigate } from '../core/route';
 import { useFetched } from '../live/fetched';
-import { useLive } from '../live/hooks';
+import { useFreshness, useWorld } from '../live/hooks';
 import { Facts } from '../topology/Tip';
 import { Dialog } from '../ui/Dialog';
 import { useKeys } from '../ui/keys';
@@ -50,7 +50,8 @@ export function Search(): React.JSX.Element {
 }
 
 function Finder({ onClose }: { onClose: () => void }): React.JSX.Element {
-  const { store } = useLive();
+  const store = useWorld();
+  const { live } = useFreshness();
   const [text, setText] = useState('');
   const [at, setAt] = useState(0);
   const metrics = useFetched<{ metrics: MetricSummary[] }>('/api/metrics').data;
@@ -96,7 +97,8 @@ function Finder({ onClose }: { onClose: () => void }): React.JSX.Element {
             onClick={() => choose(to)}
             onPointerMove={() => setAt(i)}
           >
-            <small>{kind}</small> <span>{name}</span> {node && <StateBadge node={node} />}
+            <small>{kind}</small> <span>{name}</span>{' '}
+            {node && live && <StateBadge node={store.nodes.get(node.id) ?? { trouble: 'unknown' }} />}
           </li>
         ))}
       </ul>

@@ -2,6 +2,8 @@
 
 import type { LinkRow } from '../core/contract';
 import { age, kib, microseconds, millicores, ofBudget, perSecond, someOf } from '../core/format';
+import { useLive } from '../live/hooks';
+import { useMessages } from '../live/messages';
 import { linkKey, type HeldNode, type WorldStore } from '../live/store';
 import { StateBadge, TypeMark } from '../ui/marks';
 import { isBetween, linkSentence, pathText, standingOf } from './links';
@@ -75,9 +77,11 @@ export function NodeFacts({ node, store }: { node: HeldNode; store: WorldStore }
 }
 
 export function LinkFacts({ link, store }: { link: LinkRow; store: WorldStore }): React.JSX.Element {
+  const isNow = useLive().store === store;
+  const { messages } = useMessages();
   const last =
-    link.kind === 'delivery'
-      ? store.messages.find((each) => each.to !== '' && isBetween(store, each, link.a, link.b))
+    link.kind === 'delivery' && isNow
+      ? messages.find((each) => each.to !== '' && isBetween(store, each, link.a, link.b))
       : undefined;
   return (
     <>

@@ -87,18 +87,17 @@ export const LINKS: Record<LinkLook, { words: string; ink: string; width: number
   plain: { words: 'neighbours', ink: '--link-faint', width: 1.2, dash: [] },
   relayed: { words: 'through a relay', ink: '--relay', width: 2, dash: [10, 3, 2, 3] },
   disputed: { words: 'only one end has it', ink: '--mark-warn', width: 1.6, dash: [5, 4] },
-  delivery: { words: 'messages between meshes', ink: '--accent', width: 1.8, dash: [] },
+  delivery: { words: 'messages between meshes', ink: '--accent', width: 1.6, dash: [12, 3] },
   hurt: { words: 'hurt on purpose', ink: '--fault', width: 3, dash: [6, 4] },
 };
 
 export function lookOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager' | 'relay'>): LinkLook {
-  if (link.kind === 'delivery') return 'delivery';
-  if (link.relay) return 'relayed';
-  return roleOf(link);
+  return link.relay ? 'relayed' : roleOf(link);
 }
 
-// Its part in the overlay, whatever its path.
-export function roleOf(link: Pick<LinkRow, 'said_by' | 'eager'>): LinkLook {
+// What it is for, whatever its path.
+export function roleOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager'>): LinkLook {
+  if (link.kind === 'delivery') return 'delivery';
   if (link.said_by !== 'both') return 'disputed';
   if (link.eager === 'both') return 'eager';
   if (link.eager === 'neither') return 'lazy';

@@ -2,7 +2,7 @@
 
 import type { Span, Trace } from '../core/contract';
 import { bytes, nanoseconds, someOf } from '../core/format';
-import { rowsOf } from './waterfall';
+import { endOf, rowsOf } from './waterfall';
 
 export interface Crossing {
   caller: Span;
@@ -27,11 +27,16 @@ export function crossingsOf(spans: readonly Span[]): Crossing[] {
       called.duration_ns > caller.duration_ns
     )
       return [];
-    const ns = caller.duration_ns - called.duration_ns;
-    const there = called.offset_ns - caller.offset_ns;
+    // What the caller did by itself first, such as finding the name, is not the network's.
+    const own = spans.filter((span) => span.parent_span_id === caller.span_id && span.node === caller.node);
+    const latest = endOf(caller) - called.duration_ns;
+    const first = Math.min(...own.map(endOf));
+    const begin = first <= latest ? Math.max(caller.offset_ns, first) : caller.offset_ns;
+    const ns = latest - begin;
+    const there = called.offset_ns - begin;
     const pieces = [
-      { from_ns: caller.offset_ns, length_ns: there },
-      { from_ns: called.offset_ns + called.duration_ns, length_ns: ns - there },
+      { from_ns: begin, length_ns: there },
+      { from_ns: endOf(called), length_ns: ns - there },
     ];
     return { caller, called, ns, pieces: there >= 0 && there <= ns ? pieces : [] };
   });

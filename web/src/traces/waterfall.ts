@@ -54,7 +54,7 @@ export function rowsOf(spans: readonly Span[]): Row[] {
   return rows;
 }
 
-const endOf = (span: Span): number => span.offset_ns + span.duration_ns;
+export const endOf = (span: Span): number => span.offset_ns + span.duration_ns;
 
 // Of the longest root.
 export function criticalPath(spans: readonly Span[]): Piece[] {

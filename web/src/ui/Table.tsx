@@ -101,7 +101,14 @@ export function Table<Row>({
                   aria-sort={query && sort ? sorted : undefined}
                 >
                   {query && sort ? (
-                    <button type="button" onClick={() => change({ sort: order === key ? `-${key}` : key })}>
+                    <button
+                      type="button"
+                      onClick={() =>
+                        change({
+                          sort: sorted === 'ascending' || (sorted === 'none' && column.number) ? `-${key}` : key,
+                        })
+                      }
+                    >
                       {name}
                       {sorted === 'none' ? '' : sorted === 'descending' ? ' ↓' : ' ↑'}
                     </button>

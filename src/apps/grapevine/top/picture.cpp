@@ -66,7 +66,7 @@ void TopPicture::take_node(const base::EndpointId& id, const NodeRow& row) {
     TopNode& node = nodes_[id];
     const console::Digest& before = node.row.digest;
     const console::Digest& after = row.digest;
-    if (before.sequence != 0 && after.sequence > before.sequence && after.started_unix_ms == before.started_unix_ms) {
+    if (before.sequence != 0 && after.heard > before.heard && after.started_unix_ms == before.started_unix_ms) {
         const base::Duration between = after.heard - before.heard;
         node.sent_per_s = per_second(before.messages_sent, after.messages_sent, between);
         node.received_per_s = per_second(before.messages_received, after.messages_received, between);

@@ -9,6 +9,8 @@ import { standingOf } from '../links';
 import { HEALTH, healthOf, problemOf, runs } from '../looks';
 import type { MessageRates } from './messageRates';
 
+const OLD_MS = 60_000; // An idle node that cannot be asked says its load only when that changes.
+
 export interface CardProps {
   node: HeldNode;
   store: WorldStore;
@@ -25,7 +27,8 @@ export function cardClass(node: HeldNode, store: WorldStore): string {
 export function NodeCard({ node, store, full, title, messages, withMesh }: CardProps): React.JSX.Element {
   const health = healthOf(node);
   const fault = store.hurtNodes.get(node.id);
-  const measured = runs(node) && Number.isFinite(node.age_ms);
+  const measured =
+    runs(node) && Number.isFinite(node.age_ms) && (node.state === 'member' || store.ageOf(node) < OLD_MS);
   const cpu = ofBudget(node.cpu_millicores, node.cpu_budget_millicores, millicores);
   const memory = ofBudget(node.memory_kib, node.memory_budget_kib, kib);
   const meters = [
@@ -96,8 +99,26 @@ function Traffic({ node, store, messages }: Pick<CardProps, 'node' | 'store' | '
   return (
     <div className="card-foot">
       <div className="card-traffic" title="Messages of applications, and of gossip, a second. A dash: not known.">
-        <span>Msg/s</span> <span>in {rate(messages.in)}</span> <span>out {rate(messages.out)}</span>
-        <span>Gossip</span> <span>in {rate(all - sent)}</span> <span>out {rate(sent)}</span>
+        <span>Msg/s</span>{' '}
+        <span>
+          <i className="in">in</i> {rate(messages.in)}
+        </span>{' '}
+        <span>
+          <i className="out">out</i> {rate(messages.out)}
+        </span>
+        {Number.isNaN(all) && store.ageOf(node) > OLD_MS ? (
+          <span className="card-age">Load: {age(store.ageOf(node)).split(' ', 2).join(' ')} old</span>
+        ) : (
+          <>
+            <span>Gossip</span>{' '}
+            <span>
+              <i className="in">in</i> {rate(all - sent)}
+            </span>{' '}
+            <span>
+              <i className="out">out</i> {rate(sent)}
+            </span>
+          </>
+        )}
       </div>
       <Role id={node.id} store={store} />
     </div>

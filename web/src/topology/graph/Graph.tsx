@@ -9,14 +9,14 @@ import { pairOf } from '../links';
 import { HEALTH, healthOf } from '../looks';
 import { Tip, type Pointed } from '../Tip';
 import type { ViewProps } from '../view';
-import type { Camera } from './camera';
+import { cameraText, type Camera } from './camera';
 import { Scene } from './scene';
 
 const ZOOM_STEP = 1.25;
 const MOVE_PX = 60;
 
 export interface GraphProps extends ViewProps {
-  camera: Camera | null; // To begin with; null fits.
+  camera: Camera | null; // null fits.
   onCamera: (camera: Camera | null) => void; // After a movement; null is the view of everything.
 }
 
@@ -43,6 +43,7 @@ export function Graph(props: GraphProps): React.JSX.Element {
     scene.current = made;
     return () => made.stop();
   }, [store]);
+  useEffect(() => scene.current?.show(props.camera), [props.camera && cameraText(props.camera)]);
   useEffect(() => scene.current?.recolour(), [theme]);
   useEffect(() => scene.current?.relayout(), [meshes.join(' ')]);
   useEffect(() => scene.current?.repaint(), [shown, selected, selectedLink]);

@@ -176,7 +176,10 @@ export class Painter {
       if (id === selected || id === hovered) ring(x, y, '--accent');
       else if (store.hurtNodes.has(id)) ring(x, y, '--fault');
       else if (near.has(id)) ring(x, y, '--text');
-      else if (radius >= RING_RADIUS_MIN && runs(node)) ring(x, y, '--link', Math.min(1, loadOf(node) ?? 0));
+      else if (radius >= RING_RADIUS_MIN && runs(node) && loadOf(node) !== null) {
+        ring(x, y, '--line');
+        ring(x, y, '--link', Math.min(1, loadOf(node) ?? 0));
+      }
     }
     context.globalAlpha = 1;
   }

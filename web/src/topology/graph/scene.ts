@@ -5,7 +5,7 @@ import { select } from 'd3-selection';
 import { zoom, zoomIdentity, type D3ZoomEvent } from 'd3-zoom';
 import type { Changes } from '../../live/store';
 import type { ViewProps } from '../view';
-import { clampedZoom, fit, fromScreen, ZOOM_MAX, ZOOM_MIN, type Camera, type Size } from './camera';
+import { cameraText, clampedZoom, fit, fromScreen, ZOOM_MAX, ZOOM_MIN, type Camera, type Size } from './camera';
 import { fittingLayout, type Layout, type Place } from './layout';
 import { Painter, radiusOf } from './paint';
 import { LINK_PX, linkAt, NODE_PX, nodeAt } from './pick';
@@ -73,9 +73,14 @@ export class Scene {
   }
 
   // null: all of it.
-  steer(camera: Camera | null): void {
+  show(camera: Camera | null): void {
     this.fitted = camera === null;
-    this.look(camera ?? fit(this.plan, this.size));
+    if (!camera || cameraText(camera) !== cameraText(this.camera)) this.look(camera ?? fit(this.plan, this.size));
+  }
+
+  // The same by the reader's wish.
+  steer(camera: Camera | null): void {
+    this.show(camera);
     this.moved(camera && this.camera);
   }
 

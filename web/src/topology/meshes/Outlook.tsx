@@ -31,7 +31,9 @@ export function Worst({
         Worst nodes{' '}
         {all.length > WORST && <Link to={href('nodes', '', { state: 'trouble', mesh })}>all {all.length}</Link>}
       </h2>
-      {all.length === 0 && <p className="note">No node is in trouble.</p>}
+      {all.length === 0 && (
+        <p className="note">{store.meshes.size > 0 ? 'No node is in trouble.' : 'No node was down or suspected.'}</p>
+      )}
       <ol>
         {all.slice(0, WORST).map((node) => {
           const health = healthOf(node);
