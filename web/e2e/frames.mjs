@@ -15,6 +15,7 @@ await page.addInitScript(() => {
   look();
 });
 await page.goto(`${BASE}/healthz`); // The browser's own start is not the page's.
+await page.waitForTimeout(3000);
 await page.goto(`${BASE}${process.argv[3] ?? '/topology'}#token=${TOKEN}`);
 await page.locator('.topology, .grid').first().waitFor();
 await page.waitForTimeout(3000);

@@ -264,7 +264,7 @@ void World::drop_node(const Id& id, const Moment& at) {
     past_.replaced(id, brief_of(*row), at.wall);
     count_mesh(row, nullptr, at);
     judge(id, nullptr, at);
-    const std::vector<Id> said = std::move(infos_[id].said);
+    const std::vector<Id> said = set_said(id, {});
     nodes_.erase(id, next());
     infos_.erase(id);
     for (const Id& other : said)

@@ -184,6 +184,7 @@ private:
     void refresh_unknown_mesh(const Id& of, const Moment& at);
     // world_links.cpp
     void relink(const Id& id, const Moment& at);
+    std::vector<Id> set_said(const Id& id, const std::vector<Id>& neighbors);
     void update_link(const Id& one, const Id& other, const Moment& at);
     void settle_links(const Moment& at);
     [[nodiscard]] bool drawn(const Id& id) const;
@@ -223,6 +224,7 @@ private:
     Past past_;
     std::map<Id, View> views_;
     std::map<Id, Info> infos_;
+    std::set<std::pair<Id, Id>> named_;  // Who is named as a neighbour, and by whom: Info::said the other way round.
     std::map<LinkId, Flow> flows_;
     std::optional<base::TimePoint> flows_step_;
     std::map<std::string, base::TimePoint> split_dirty_;  // Since when it is to be looked at.

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
 
 #include "base/utf8.hpp"
@@ -97,10 +98,10 @@ json::array gone(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
 
 }  // namespace
 
-json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at) {
+json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at, json::storage_ptr storage) {
     constexpr std::size_t kMembers = 24;
     const Digest& digest = row.digest;
-    json::object out(kMembers);
+    json::object out(kMembers, std::move(storage));
     out["id"] = id.hex();
     out["name"] = text(digest.name);
     out["mesh"] = text(digest.mesh);
@@ -185,10 +186,13 @@ json::object world_json(const World& world, const ConsoleFacts& facts, const Mom
 
 json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay) {
     const auto named = [](const std::string& key) { return text(key); };
-    json::object out;
+    // Ten thousand rows are a quarter of a million values, which all end together.
+    json::object out(json::make_shared_resource<json::monotonic_resource>());
     out["version"] = world.version();
-    out["nodes"] =
-        changed(world.nodes(), since, [&](const auto& id, const auto& row) { return node_json(id, row, at); });
+    json::array& nodes = out["nodes"].emplace_array();
+    world.nodes().changed_since(since, [&](const base::EndpointId& id, const NodeRow& row) {
+        nodes.emplace_back(node_json(id, row, at, nodes.storage()));
+    });
     out["nodes_gone"] = gone(world.nodes(), since, [](const auto& id) { return id.hex(); });
     const auto is_told = [&](const LinkId& id) { return overlay == Overlay::told || id.kind != LinkKind::overlay; };
     json::array& links = out["links"].emplace_array();

@@ -28,7 +28,8 @@ struct ConsoleFacts {
 // A large fabric has three links a node, and nobody looks at all of them. Links between meshes are always told.
 enum class Overlay : std::uint8_t { told, left_out };
 
-boost::json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at);
+boost::json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at,
+                              boost::json::storage_ptr storage = {});
 boost::json::object link_json(const LinkId& id, const LinkRow& row);
 boost::json::object event_json(const TimelineEvent& event);
 boost::json::object sample_json(const MessageSample& sample);

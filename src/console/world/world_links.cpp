@@ -57,25 +57,33 @@ void World::relink(const Id& id, const Moment& at) {
     std::erase(says_now, id);
     std::sort(says_now.begin(), says_now.end());
     says_now.erase(std::unique(says_now.begin(), says_now.end()), says_now.end());
-    const std::vector<Id> before = std::exchange(infos_[id].said, says_now);
+    const std::vector<Id> before = set_said(id, says_now);
     std::vector<Id> touched;
     std::set_union(before.begin(), before.end(), says_now.begin(), says_now.end(), std::back_inserter(touched));
     for (const Id& other : touched)
         update_link(id, other, at);
 }
 
+// Returns what it said before.
+std::vector<base::EndpointId> World::set_said(const Id& id, const std::vector<Id>& neighbors) {
+    std::vector<Id> before = std::exchange(infos_[id].said, neighbors);
+    if (before == neighbors) return before;
+    for (const Id& other : before)
+        named_.erase({other, id});
+    for (const Id& other : neighbors)
+        named_.emplace(other, id);
+    return before;
+}
+
 // Those of nodes that are drawn now and were not, or the other way round; others may name them that they do not.
 void World::settle_links(const Moment& at) {
-    if (redrawn_.empty()) return;
-    const std::set<Id> redrawn = std::exchange(redrawn_, {});
-    std::vector<std::pair<Id, Id>> touched;
-    for (const auto& [id, info] : infos_) {
-        const bool all = redrawn.contains(id);
-        for (const Id& other : info.said)
-            if (all || redrawn.contains(other)) touched.emplace_back(id, other);
+    for (const Id& id : std::exchange(redrawn_, {})) {
+        for (auto it = named_.lower_bound({id, Id{}}); it != named_.end() && it->first == id; ++it)
+            update_link(id, it->second, at);
+        if (const auto info = infos_.find(id); info != infos_.end())
+            for (const Id& other : info->second.said)
+                update_link(id, other, at);
     }
-    for (const auto& [one, other] : touched)
-        update_link(one, other, at);
 }
 
 void World::update_link(const Id& one, const Id& other, const Moment& at) {

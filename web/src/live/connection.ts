@@ -31,7 +31,9 @@ const RETRY_MAX_MS = 8000;
 export const SILENT_MAX_MS = 7000;
 export const LINKS_MAX = 8000; // Some 2,500 nodes. Of more, the overlay is left out (overlay.ts).
 const RESETS_MAX = 2; // In a row. After so many, the page is too slow for its fabric.
-const PATIENCE = 4;
+const PATIENCE = 4; // Times the pause before a try, which is added to its time.
+const HISTORY_SLICE = 500; // Nodes.
+const HISTORY_AFTER_MS = 700;
 const CLOCK_STEP_MS = 1000;
 
 function listOf<T>(data: string, member: string): T[] {
@@ -106,10 +108,18 @@ export class Connection {
     }
   }
 
-  // What nodes said before this page was opened. Without it the lines begin now.
+  // What nodes said before this page was opened. Without it the lines begin now. Of many nodes it comes after the first
+  // paint, and in slices, between which the browser draws.
   private async remember(): Promise<void> {
+    const pause = (ms: number): Promise<void> => new Promise((done) => window.setTimeout(done, ms));
+    const { loads } = this.store;
+    if (this.store.nodes.size > HISTORY_SLICE) await pause(HISTORY_AFTER_MS);
     const histories = await getJson<Histories>('/api/history', AbortSignal.timeout(SILENT_MAX_MS)).catch(() => null);
-    if (histories && !this.ended) this.store.remember(histories, Date.now());
+    const nodes = histories?.nodes ?? [];
+    for (let at = 0; at < nodes.length && !this.ended && loads === this.store.loads; at += HISTORY_SLICE) {
+      this.store.remember({ nodes: nodes.slice(at, at + HISTORY_SLICE) }, Date.now());
+      await pause(0);
+    }
   }
 
   // What was done to the nodes before this stream began. Without a supervisor there is nothing to be had.

@@ -1,9 +1,9 @@
 // The topology of thousands: a tile for each mesh, the worst first, with a cell for each node.
 //
 // 1. Tiles are counted anew one after the other, NODES_A_STEP at a time, so that no frame has to do all of them.
-// 2. They change places every ORDER_MS at most, and never under the pointer or the keyboard's focus.
+// 2. They change places in the same way, every ORDER_MS at most, and never under the pointer or the keyboard's focus.
 
-import { memo, useEffect, useMemo, useRef, useState } from 'react';
+import { memo, useDeferredValue, useEffect, useMemo, useRef, useState } from 'react';
 import { perSecond } from '../../core/format';
 import { navigate } from '../../core/route';
 import { Link } from '../../ui/Link';
@@ -15,10 +15,20 @@ import { censusOf, totalsOf, worstMeshFirst, type Census } from './census';
 import { Capacity, Counts } from './Figures';
 
 const STEP_MS = 100;
-const NODES_A_STEP = 1000;
+const NODES_A_STEP = 600;
 const ROUND_MS = 1000; // No tile is counted more often.
 const ORDER_MS = 5000;
+const FIRST_TILES = 42; // These are painted before the others are made.
 const TILE_NODES_MAX = 400; // A larger mesh gets a row of its own.
+
+// A step of a selection sort: the worst from this place on changes places with who is there.
+function bringWorst(all: Census[], place: number): void {
+  const here = all[place];
+  if (!here) return;
+  const worst = all.slice(place).reduce((a, b) => (worstMeshFirst(b, a) < 0 ? b : a));
+  all[all.indexOf(worst)] = here;
+  all[place] = worst;
+}
 
 function useCensuses({ store, meshes, shown }: ViewProps, isHeld: () => boolean): Census[] {
   const [, redraw] = useState(0);
@@ -31,16 +41,16 @@ function useCensuses({ store, meshes, shown }: ViewProps, isHeld: () => boolean)
       const now = performance.now();
       if (document.hidden || (kept.next === 0 && now - kept.roundAt < ROUND_MS)) return;
       if (kept.next === 0) kept.roundAt = now;
-      for (let nodes = 0; nodes < NODES_A_STEP && kept.next < kept.all.length; kept.next += 1) {
-        const census = censusOf(store, kept.all[kept.next]?.mesh ?? '', shown);
-        kept.all[kept.next] = census;
+      const isOrdering = kept.roundAt - kept.orderedAt >= ORDER_MS;
+      const { all } = kept;
+      for (let nodes = 0; nodes < NODES_A_STEP && kept.next < all.length; kept.next += 1) {
+        if (isOrdering && !isHeld()) bringWorst(all, kept.next);
+        const census = censusOf(store, all[kept.next]?.mesh ?? '', shown);
+        all[kept.next] = census;
         nodes += census.nodes;
       }
-      if (kept.next === kept.all.length) kept.next = 0;
-      if (kept.next === 0 && now - kept.orderedAt >= ORDER_MS && !isHeld()) {
-        kept.all.sort(worstMeshFirst);
-        kept.orderedAt = now;
-      }
+      if (kept.next === all.length) kept.next = 0;
+      if (kept.next === 0 && isOrdering) kept.orderedAt = now;
       redraw((count) => count + 1);
     }, STEP_MS);
     return () => window.clearInterval(timer);
@@ -53,6 +63,7 @@ export function MeshTiles(props: ViewProps): React.JSX.Element {
   const [pointed, setPointed] = useState<Pointed | null>(null);
   const all = useCensuses(props, () => list.current?.matches(':hover, :focus-within') ?? false);
   const totals = totalsOf(all);
+  const drawn = useDeferredValue(Infinity, FIRST_TILES);
   const onKeyDown = (event: React.KeyboardEvent): void => {
     const arrow = ARROWS[event.key];
     if (!arrow || event.altKey || event.metaKey) return;
@@ -69,8 +80,9 @@ export function MeshTiles(props: ViewProps): React.JSX.Element {
         <Capacity census={totals} />
       </div>
       <ul className="tiles" ref={list} aria-label="Meshes, the worst first" onKeyDown={onKeyDown}>
-        {all.map((census) => (
-          <Tile key={census.mesh} census={census} meshHref={props.meshHref} onPoint={setPointed} />
+        {all.slice(0, drawn).map((census, place) => (
+          // By place: it costs the browser less to rewrite tiles than to move them.
+          <Tile key={place} census={census} meshHref={props.meshHref} onPoint={setPointed} />
         ))}
       </ul>
       {pointed && <Tip at={pointed} store={props.store} />}
@@ -101,7 +113,7 @@ const Tile = memo(function Tile({ census, meshHref, onPoint }: TileProps): React
   const { mesh, cells, counts, gossip, hurt, state } = census;
   const wide = cells.length > TILE_NODES_MAX;
   const columns = Math.max(wide ? 80 : 20, Math.ceil(Math.sqrt(cells.length * (wide ? 3 : 4))));
-  const rows = Math.max(1, Math.ceil(cells.length / columns));
+  const rows = Math.max(5, Math.ceil(cells.length / columns));
   const nodeAt = ({ currentTarget, clientX, clientY }: React.MouseEvent): string | undefined => {
     const { x, y, width, height } = currentTarget.getBoundingClientRect();
     return cells[Math.floor(((clientY - y) / height) * rows) * columns + Math.floor(((clientX - x) / width) * columns)]
@@ -131,6 +143,7 @@ const Tile = memo(function Tile({ census, meshHref, onPoint }: TileProps): React
       </div>
       <svg
         className="heat"
+        preserveAspectRatio="none"
         viewBox={`0 0 ${columns * 12} ${rows * 12}`}
         aria-hidden="true"
         onPointerMove={(event) => onPoint({ x: event.clientX, y: event.clientY, node: nodeAt(event) ?? null })}
