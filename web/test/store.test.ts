@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Delta, TimelineEvent } from '../src/core/contract';
+import type { AlertRow, Delta, TimelineEvent } from '../src/core/contract';
 import { EVENTS_MAX, MESSAGES_MAX, WorldStore, linkKey, mergedEvents } from '../src/live/store';
 import { POINTS_MAX } from '../src/live/history';
 import { link, node, world } from './rows';
@@ -128,6 +128,17 @@ describe('WorldStore', () => {
     store.remember({ nodes: [{ id: 'a', points }] }, 0);
     expect(store.history.of('a').map((point) => point.at)).toEqual([30_000, 40_000, 50_000]);
     expect(store.history.rate('a')).toBe(10);
+  });
+
+  it('marks a node that says that it is hurt, as long as it says so', () => {
+    const store = new WorldStore(() => 0);
+    store.replace(
+      world({ alerts: [{ id: 'x', kind: 'fault_injected', node: 'a', text: 'loses 30 %' } as AlertRow] }),
+      0,
+    );
+    expect([...store.hurtNodes]).toEqual([['a', 'loses 30 %']]);
+    store.apply({ version: 6, alerts_gone: ['x'] });
+    expect(store.hurtNodes.size).toBe(0);
   });
 
   it('does not take links that were left out for none', () => {

@@ -78,7 +78,7 @@ describe('formats', () => {
       '1 d 1 h',
       '–',
     ]);
-    expect([200, 4_200, 61_000].map(age)).toEqual(['0 s', '4 s', '1 m 1 s']);
+    expect([200, 4_200, 61_000].map(age)).toEqual(['0 s', '4 s', '1 min 1 s']);
     expect([512, 8_600, 40_000, 3_000_000].map(kib)).toEqual(['512 KiB', '8.4 MiB', '39 MiB', '2.9 GiB']);
     expect([3, 1.5, 12_345, 4_000_000].map(count)).toEqual(['3', '1.50', '12.3 k', '4.0 M']);
     expect(bytes(100)).toBe('100 B');

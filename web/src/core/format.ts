@@ -65,7 +65,8 @@ export function count(value: number): string {
 }
 
 export function perSecond(value: number, what = ''): string {
-  const number = value < 10 ? String(Math.round(value * 10) / 10) : count(Math.round(value));
+  const number =
+    value > 0 && value < 0.05 ? '<0.1' : value < 10 ? String(Math.round(value * 10) / 10) : count(Math.round(value));
   return what === '' ? `${number}/s` : `${number} ${what}/s`;
 }
 

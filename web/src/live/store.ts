@@ -37,6 +37,8 @@ export const EVENTS_MAX = 2000;
 export const MESSAGES_MAX = 1000;
 export const NAMES_MAX = 32_768;
 
+const INJECTED = 'fault_injected';
+
 export interface Changes {
   nodes: Set<string>; // Rows that changed, without coming or going.
   links: Set<string>; // Keys of links that came, changed or went.
@@ -158,8 +160,8 @@ export class WorldStore {
     for (const mesh of world.meshes) this.meshes.set(mesh.name, mesh);
     this.overlayLeftOut = world.overlay_left_out === true;
     this.experiments.forget();
-    this.setHurt(this.experiments.hurtNow());
     this.alerts.clear();
+    this.setHurt(this.experiments.hurtNow());
     this.alertIds.clear();
     this.fill(world);
     for (const alert of world.alerts) this.putAlert(alert);
@@ -257,6 +259,9 @@ export class WorldStore {
     for (const key of this.hurtLinks.keys()) this.pending.links.add(key);
     this.hurtNodes.clear();
     this.hurtLinks.clear();
+    // Of a fault that the supervisor did not begin, as one of `grapevine chaos`, only the node itself tells.
+    for (const { kind, node, text } of this.alerts.values())
+      if (kind === INJECTED && node) this.hurtNodes.set(node, text);
     for (const [name, fault] of hurt.nodes) this.hurtNodes.set(this.idOf(name), fault);
     for (const [one, other, fault] of hurt.pairs) {
       const [a = '', b = ''] = [this.idOf(one), this.idOf(other)].sort();
@@ -354,14 +359,16 @@ export class WorldStore {
     if (!alert.node) return;
     this.alertIds.add(alert.node, alert.id);
     this.hold(this.nodes.get(alert.node));
+    if (alert.kind === INJECTED) this.setHurt(this.experiments.hurtNow());
   }
 
   private dropAlert(id: string): void {
-    const node = this.alerts.get(id)?.node;
+    const { node, kind } = this.alerts.get(id) ?? {};
     this.alerts.delete(id);
     if (!node) return;
     this.alertIds.delete(node, id);
     this.hold(this.nodes.get(node));
+    if (kind === INJECTED) this.setHurt(this.experiments.hurtNow());
   }
 
   private putLink(link: LinkRow): void {

@@ -35,7 +35,7 @@ export const HEALTH: Record<Health, { words: string; sign: string; tone: Tone }>
   issue: { words: 'reports a problem', sign: '⚑', tone: 'warn' },
   over: { words: 'over its budget', sign: '↑', tone: 'warn' },
   unknown: { words: 'unknown', sign: '?', tone: 'quiet' },
-  ended: { words: 'ended', sign: '–', tone: 'quiet' },
+  ended: { words: 'ended', sign: '⊘', tone: 'quiet' },
   starting: { words: 'starting', sign: '◐', tone: 'quiet' },
   well: { words: 'member', sign: '●', tone: 'ok' },
   left: { words: 'left', sign: '○', tone: 'quiet' },
@@ -87,7 +87,7 @@ export const LINKS: Record<LinkLook, { words: string; ink: string; width: number
   plain: { words: 'neighbours', ink: '--link-faint', width: 1.2, dash: [] },
   relayed: { words: 'through a relay', ink: '--relay', width: 2, dash: [10, 3, 2, 3] },
   disputed: { words: 'only one end has it', ink: '--mark-warn', width: 1.6, dash: [5, 4] },
-  delivery: { words: 'messages between meshes', ink: '--accent', width: 1.6, dash: [12, 3] },
+  delivery: { words: 'messages between meshes', ink: '--accent', width: 1.6, dash: [] },
   hurt: { words: 'hurt on purpose', ink: '--fault', width: 3, dash: [6, 4] },
 };
 

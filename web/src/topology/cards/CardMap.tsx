@@ -2,13 +2,15 @@
 
 import { useLayoutEffect, useRef, useState } from 'react';
 import type { LinkRow } from '../../core/contract';
+import { perSecond } from '../../core/format';
+import { href } from '../../core/route';
 import { useLive } from '../../live/hooks';
 import { linkKey } from '../../live/store';
 import { Link } from '../../ui/Link';
 import { ARROWS, nextInDirection } from '../arrows';
 import { lineStyle } from '../Legend';
 import { flowsOf, otherEnd, pairOf, shownAs, standingOf } from '../links';
-import { censusOf } from '../meshes/census';
+import { censusOf, meshFlows } from '../meshes/census';
 import { Capacity, Counts } from '../meshes/Figures';
 import { Tip, type Pointed } from '../Tip';
 import type { ViewProps } from '../view';
@@ -54,6 +56,7 @@ export function CardMap({
   );
   const isNow = useLive().store === store;
   const messagesOf = useMessageRates(!isNow || !plan.full ? null : meshes.length === 1 ? (meshes[0] ?? '') : '');
+  const flows = meshFlows(store);
   const focus = hovered ?? selected;
   const near = new Set(store.linksOf(focus ?? '').map((link) => otherEnd(link, focus ?? '')));
   const links = new Set([...plan.cards.keys()].flatMap((id) => store.linksOf(id)));
@@ -99,6 +102,20 @@ export function CardMap({
                   <Link to={meshHref(lane.mesh)}>{lane.mesh}</Link>
                 </h2>
                 <Counts census={census} />
+                {isNow &&
+                  flows
+                    .filter(({ from }) => from === lane.mesh)
+                    .slice(0, 1)
+                    .map(({ from, to, rate }) => (
+                      <Link
+                        key={to}
+                        className="lane-flow"
+                        to={href('messages', '', { between: `${from},${to}` })}
+                        title="Traced messages"
+                      >
+                        {perSecond(rate)} to {to}
+                      </Link>
+                    ))}
                 <Capacity census={census} />
               </div>
             </div>
