@@ -180,7 +180,7 @@ TEST_F(TopDrawTest, OneNode) {
     EXPECT_EQ(screen(80, 24), R"(
 grapevine top  fabric default  22:15:38  CRITICAL  5 alerts
 mesh1.compute.0369d0  dead
-id            0000000300000000000000000000000000000000000000000000000000000000
+id            0000000300000000b0a337886c6635b7f131ecaea5c1af1c1d1de5b59982840e
 mesh          mesh1, type compute
 state         dead since 22:13:30 (2 min), accused by mesh1.gateway.012345
 process       not on this machine, or nobody says
