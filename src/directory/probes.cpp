@@ -25,7 +25,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         if (is_linked && !is_suspected) ++linked_between;
         if (is_linked || is_suspected || now < entry->heard_at + patience) continue;
         const base::Duration cut_off = now - std::max(*entry->cut_off_at, entry->heard_at + patience);
-        if (cut_off >= config_.staleness / 3) ++flaws;
+        if (cut_off >= (entry->was_linked ? kProbeWait : config_.staleness / 3)) ++flaws;
         if (!entry->was_linked || linked_between > cut_off / kProbeWait) continue;
         if (open_.size() >= (survey.linked > 1 ? kProbesMax : kProbesAloneMax) ||
             now < entry->probed_at + 2 * kProbeWait)

@@ -15,6 +15,7 @@
 //     the member has refuted one within kRefutationKept.
 //  4. While there are flaws, or members are cut off for long, directories are compared with a random neighbour: at
 //     once, then more and more rarely. New flaws bring the first pace back only after a pause: a liar can make them.
+//     For a member that was linked, kProbeWait is long: by then somebody has accused it, and this node has missed that.
 
 #include <cstddef>
 #include <cstdint>

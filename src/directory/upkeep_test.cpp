@@ -70,6 +70,15 @@ TEST(Upkeep, MembersBehindALostLinkAreProbedAndAccused) {
     EXPECT_EQ(node.directory.size(), 3U);
 }
 
+// Its successor has accused it by then, so this node may have missed that.
+TEST(Upkeep, AMemberThatIsCutOffForTheTimeOfAProbeMakesAComparison) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.hear(linked_digest(2, 2, {3}), at(10s));
+    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(12s))).empty());
+    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(15s))).empty());
+}
+
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
