@@ -2,10 +2,12 @@
 //!
 //! `serve` prints `{"id":..,"addr":..}` and echoes every stream until it is killed. `ask ID ADDR COUNT BYTES` makes a
 //! tenth of COUNT requests to warm up, then COUNT one after another, and prints their nanoseconds as a JSON array.
+//!
+//! `drain` is like `serve`, but reads one stream, and prints its gigabits a second. `pour ID ADDR` writes that stream.
 
 use std::error::Error;
 use std::net::SocketAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use iroh::endpoint::{presets, Connection};
 use iroh::{Endpoint, EndpointAddr, RelayMode, TransportAddr};
@@ -13,6 +15,10 @@ use serde_json::json;
 
 const ALPN: &[u8] = b"bench/request/1";
 const REPLY_MAX: usize = 1 << 16;
+// As in bench/throughput.cpp.
+const CHUNK_BYTES: usize = 256 * 1024;
+const WARM_UP: Duration = Duration::from_millis(200);
+const MEASURED: Duration = Duration::from_secs(2);
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
@@ -23,7 +29,9 @@ fn main() -> Outcome<()> {
     match words.as_slice() {
         ["serve"] => runtime.block_on(serve()),
         ["ask", id, addr, count, bytes] => runtime.block_on(ask(id, addr, count.parse()?, bytes.parse()?)),
-        _ => Err("usage: iroh-request serve | ask ID ADDR COUNT BYTES".into()),
+        ["drain"] => runtime.block_on(drain()),
+        ["pour", id, addr] => runtime.block_on(pour(id, addr)),
+        _ => Err("usage: iroh-request serve | ask ID ADDR COUNT BYTES | drain | pour ID ADDR".into()),
     }
 }
 
@@ -75,4 +83,34 @@ async fn ask(id: &str, addr: &str, count: usize, bytes: usize) -> Outcome<()> {
     }
     println!("{}", json!(times));
     Ok(())
+}
+
+async fn drain() -> Outcome<()> {
+    let endpoint = bind().await?;
+    println!("{}", json!({"id": endpoint.id().to_string(), "addr": endpoint.bound_sockets()[0]}));
+    let connection = endpoint.accept().await.ok_or("the endpoint is closed")?.await?;
+    let mut receive = connection.accept_uni().await?;
+    let mut buffer = vec![0; CHUNK_BYTES];
+    let mut rate = 0.0;
+    for time in [WARM_UP, MEASURED] {
+        let (began, mut bytes) = (Instant::now(), 0);
+        while began.elapsed() < time {
+            bytes += receive.read(&mut buffer).await?.ok_or("the stream has ended")?;
+        }
+        rate = bytes as f64 * 8e-9 / began.elapsed().as_secs_f64();
+    }
+    println!("{rate}");
+    Ok(())
+}
+
+async fn pour(id: &str, addr: &str) -> Outcome<()> {
+    let endpoint = bind().await?;
+    let peer = EndpointAddr::from_parts(id.parse()?, [TransportAddr::Ip(addr.parse()?)]);
+    let connection = endpoint.connect(peer, ALPN).await?;
+    let mut send = connection.open_uni().await?;
+    let chunk = vec![0x5a; CHUNK_BYTES];
+    println!("pouring");
+    loop {
+        send.write_all(&chunk).await?;
+    }
 }
