@@ -50,6 +50,10 @@
 //     of the staleness window at most, and a stale entry for one more window.
 // 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
 //     would refresh its digest. Nobody goes stale for want of these words.
+// 22. A node that had no neighbour during a mass failure has missed more deaths than rules 10 and 12 let it learn in
+//     time. So it asks its sync peers for the members that are *lost*: once linked, and cut off for kProbeWait. A peer
+//     that has buried one answers with a *notice*, an accusation of its own that is not confirmed. The member then goes
+//     stale at once. A notice is not passed on, and does nothing to a member that is not lost.
 //
 // Bounds are in Config; each has a counter. `from` is the neighbour that handed a statement on. The key, the Rng and
 // the ledger outlive the directory. Nothing here allocates a timer: call on_deadline at next_deadline.
@@ -138,6 +142,10 @@ public:
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
     // The answer to a peer that offers what was removed here (rule 12), if there is one.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
+    // Rule 22: whom to ask for; the answer about one that was buried here; and what such an answer does.
+    [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return probes_.lost(); }
+    std::optional<base::Bytes> notice(const base::EndpointId& id, base::TimePoint now);
+    void on_notice(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
     // Rule 18: whether a peer is given the entry.
     [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
     // bootstrap if nobody is known but this node and `peer`, else sync.
@@ -255,6 +263,7 @@ private:
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
+    base::TokenBucket notices_;
     base::TokenBucket echoes_;  // Words under our key that count lower than ours, read all the same.
     std::deque<Death> deaths_;
     Counters counters_;

@@ -19,6 +19,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
     is_majority_ = count - survey.linked <= kCutOffPerLinkedMax * survey.linked;
     std::size_t flaws = survey.flaws;
     std::int64_t linked_between = 0;
+    lost_.clear();
     for (std::size_t back = 1; back < count; ++back) {
         const auto& [id, entry, is_linked, vouched_at] = survey.members[(survey.self + count - back) % count];
         const bool is_suspected = suspicions.find(id) != nullptr;
@@ -26,6 +27,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         if (is_linked || is_suspected || now < entry->heard_at + patience) continue;
         const base::Duration cut_off = now - std::max(*entry->cut_off_at, entry->heard_at + patience);
         if (cut_off >= (entry->was_linked ? kProbeWait : config_.staleness / 3)) ++flaws;
+        if (is_majority_ && entry->was_linked && cut_off >= kProbeWait) lost_.push_back(id);
         if (!entry->was_linked || linked_between > cut_off / kProbeWait) continue;
         if (open_.size() >= (survey.linked > 1 ? kProbesMax : kProbesAloneMax) ||
             now < entry->probed_at + 2 * kProbeWait)
@@ -33,6 +35,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         entry->probed_at = now;
         begin(id, Reason::cut_off, now, out);
     }
+    std::ranges::sort(lost_);
     note_flaws(flaws, now);
 }
 

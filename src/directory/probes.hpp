@@ -57,6 +57,8 @@ public:
     // This node is late: answers may wait unread, and nothing here is urgent.
     void postpone(base::TimePoint until);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    // By the last survey: who was linked and is cut off for kProbeWait; nobody if it is this node that is (rule 2).
+    [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
 
 private:
     enum class Reason : std::uint8_t { cut_off, chance };
@@ -75,6 +77,7 @@ private:
     base::Rng& rng_;
     std::map<base::EndpointId, Open> open_;  // At most kProbesMax, and one of rule 3.
     bool is_majority_ = true;                // Rule 2, by the last survey.
+    std::vector<base::EndpointId> lost_;     // Sorted.
     std::optional<base::TimePoint> random_at_;
     base::EndpointId missing_;  // Rule 3: who did not answer,
     std::uint32_t missed_ = 0;  // so many times.

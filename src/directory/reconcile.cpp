@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <string>
 
 #include "wire/glance.hpp"
@@ -61,6 +62,11 @@ std::optional<Refusal> refusal_in(const Effects& effects, std::size_t first) {
     return std::nullopt;
 }
 
+// Its signature need not be verified: the session proves who says it, and it goes no further.
+bool is_notice(const wire::Glance& seen, const base::EndpointId& peer) {
+    return seen.accused && seen.signer == peer && seen.phase == wire::AccusationPhase::suspected;
+}
+
 bool says_more(const wire::SyncTurn& turn) {
     return !turn.ranges.empty() && turn.ranges.back().from == largest_id() &&
            std::holds_alternative<std::monostate>(turn.ranges.back().content);
@@ -76,6 +82,7 @@ SyncSession::SyncSession(Directory& directory, const base::EndpointId& peer, tel
 
 wire::SyncTurn SyncSession::start(Question question) {
     if (question == Question::about_us) wanted_.push_back(directory_.self());
+    std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(wanted_));
     pending_.push_back(OpenRange{kSmallest, std::nullopt});
     return compose();
 }
@@ -90,8 +97,10 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
         broadcast_proofs(out);
         return SyncStep{std::nullopt, true};
     }
-    for (const base::EndpointId& id : turn.wanted)
+    for (const base::EndpointId& id : turn.wanted) {
         owe(id, now);
+        if (auto notice = directory_.notice(id, now)) notices_.push_back(*std::move(notice));
+    }
     if (const auto status = take_ranges(turn, now); !status) return tl::unexpected(status.error());
     peer_has_more_ = says_more(turn);
     SyncStep step{compose(), false};
@@ -103,13 +112,17 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
 base::Status SyncSession::take_statements(const wire::SyncTurn& turn, base::TimePoint now, Effects& out) {
     for (const base::Bytes& envelope : turn.statements) {
         ++tally_.statements_received;
+        const auto seen = wire::glance(envelope);
+        if (seen && is_notice(*seen, peer_)) {
+            directory_.on_notice(*seen->accused, seen->sequence, now, out);
+            continue;
+        }
         const std::size_t before = out.size();
         directory_.on_statement(peer_, envelope, source_, now, out);
         const auto refusal = refusal_in(out, before);
         if (!refusal) continue;
         if (is_hostile(*refusal)) return broken("a statement refused as " + std::string(name(*refusal)));
-        if (*refusal != Refusal::after_removal) continue;
-        if (const auto offered = wire::glance(envelope)) contest(offered->signer, offered->sequence, now);
+        if (*refusal == Refusal::after_removal && seen) contest(seen->signer, seen->sequence, now);
     }
     return {};
 }
@@ -197,7 +210,7 @@ wire::SyncTurn SyncSession::compose() {
 }
 
 bool SyncSession::has_more() const {
-    return !pending_.empty() || !wanted_.empty() || !owed_.empty() || !proofs_.empty();
+    return !pending_.empty() || !wanted_.empty() || !owed_.empty() || !proofs_.empty() || !notices_.empty();
 }
 
 void SyncSession::fill_ranges(wire::SyncTurn& turn) {
@@ -258,10 +271,11 @@ void SyncSession::fill_statements(wire::SyncTurn& turn) {
         bytes += entry->envelope().size();
         turn.statements.push_back(entry->envelope());
     }
-    while (!proofs_.empty() && room()) {
-        bytes += proofs_.front().size();
-        turn.statements.push_back(std::move(proofs_.front()));
-        proofs_.pop_front();
+    for (auto* queue : {&proofs_, &notices_}) {
+        for (; !queue->empty() && room(); queue->pop_front()) {
+            bytes += queue->front().size();
+            turn.statements.push_back(std::move(queue->front()));
+        }
     }
     tally_.statements_sent += turn.statements.size();
 }

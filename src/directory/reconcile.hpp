@@ -15,7 +15,7 @@
 //     nothing means "I have more to send": the peer must not end. It is followed by whatever the peer has, if only the
 //     range from the smallest id that says nothing ("go on").
 //  4. Statements go through Directory::on_statement. Entries removed here that the peer still offers are contested
-//     (Directory, rule 12).
+//     (Directory, rule 12). The initiator also wants the members that it has lost, and gets notices (rule 22).
 //  5. A turn that breaks a rule (ranges or items out of order, items outside their range, lists over their limits,
 //     statements that no honest peer passes on, more than kTurnsMax turns) ends the session with an error that names
 //     it.
@@ -46,6 +46,7 @@ inline constexpr std::size_t kTurnItemsMax = 320;
 inline constexpr std::size_t kTurnWantedMax = 256;
 inline constexpr std::size_t kTurnStatementBytes = 24U * 1024U;
 inline constexpr std::size_t kPendingRangesMax = 4096;
+inline constexpr std::size_t kLostAskedMax = 1024;
 
 struct SyncStep {
     std::optional<wire::SyncTurn> reply;
@@ -110,6 +111,7 @@ private:
     std::deque<base::EndpointId> owed_;     // Ids whose statements the peer lacks.
     std::set<base::EndpointId> ever_owed_;  // Each at most once per session.
     std::deque<base::Bytes> proofs_;        // Answers to contested entries.
+    std::deque<base::Bytes> notices_;       // Answers about wanted ids that are buried here.
     bool peer_has_more_ = false;
     bool over_ = false;
     SyncTally tally_;

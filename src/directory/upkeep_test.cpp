@@ -79,6 +79,42 @@ TEST(Upkeep, AMemberThatIsCutOffForTheTimeOfAProbeMakesAComparison) {
     EXPECT_FALSE(pick<CompareWith>(node.live_until(at(15s))).empty());
 }
 
+// Node 0 asks node 4, for which 2 and 3 are dead, and 1 as well.
+void compare_with_mourner(Chain& node, TimePoint now) {
+    Config c = quiet_config();
+    c.contests = {1, 1};
+    Node mourner(4, c);
+    mourner.start();
+    for (const std::uint32_t n : {1U, 2U, 3U}) {
+        mourner.hear(linked_digest(n, 2, {}), at(0s));
+        mourner.hear(signed_leaving(n, 3), at(0s));
+    }
+    ASSERT_TRUE(mourner.directory.contest(id(1), wire::Sequence{1}, now)) << "so that it has no proof left to give";
+    SyncSession asker(node.directory, id(4), node.ledger);
+    SyncSession asked(mourner.directory, id(0), mourner.ledger);
+    wire::SyncTurn turn = asker.start();
+    turn.wanted.push_back(id(1));
+    const auto answer = asked.on_turn(turn, now, mourner.out);
+    ASSERT_TRUE(answer && answer->reply);
+    node.run([&] { ASSERT_TRUE(asker.on_turn(*answer->reply, now, node.out)); });
+}
+
+TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(11s));
+    compare_with_mourner(node, at(11s));
+    EXPECT_EQ(node.directory.size(), 5U) << "they are cut off for a moment only";
+    node.live_until(at(15s));
+    compare_with_mourner(node, at(15s));
+    EXPECT_EQ(node.directory.counters().stale, 2U);
+    EXPECT_FALSE(node.directory.is_suspected(id(1)));
+    EXPECT_NE(node.directory.find(id(1)), nullptr) << "it is linked";
+    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    node.hear(linked_digest(3, 1, {2}), at(16s), Source::sync);
+    EXPECT_NE(node.directory.find(id(3)), nullptr) << "if the peer lied, the same digest brings it back";
+}
+
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));

@@ -104,7 +104,8 @@ struct SyncRange {
     friend bool operator==(const SyncRange&, const SyncRange&) = default;
 };
 // One turn of the exchange: what remains open, what the peer lacks (statements), what the peer should send (wanted).
-// A turn with no ranges and no wanted ends the exchange.
+// A turn with no ranges and no wanted ends the exchange. An accusation of the sender's own in phase `suspected` answers
+// a wanted id: "I have buried it" (directory/directory.hpp, rule 22).
 struct SyncTurn {  // Tag 0x20.
     std::vector<SyncRange> ranges;
     std::vector<base::EndpointId> wanted;  // At most kSyncItemsMax.
