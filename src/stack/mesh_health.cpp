@@ -154,12 +154,16 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     footing_ = now - *alone_since_ < kAloneGrace ? Footing::joining : Footing::alone;
     if (footing_ == Footing::joining) return;
     if (!seeds.empty()) {
-        const std::string what = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
-        const bool any_silent = std::any_of(seeds.begin(), seeds.end(),
-                                            [](const SeedRow& seed) { return seed.state == SeedState::silent; });
-        board.raise(HealthCode::no_neighbor, {},
-                    what + ", and it goes on trying: " + troubles_of(seeds) + (any_silent ? kNewTicket : ""),
-                    *alone_since_);
+        const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
+        // Where several members fell silent together, no seed is to blame.
+        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
+        std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
+        text += is_cut_off
+                    ? ": if they still run, this host is cut off from them, as by a firewall; it goes on trying: "
+                    : ", and it goes on trying: ";
+        text += troubles_of(seeds);
+        if (!is_cut_off && std::ranges::any_of(seeds, is_silent)) text += kNewTicket;
+        board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
         return;
     }
     const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");

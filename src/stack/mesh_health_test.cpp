@@ -87,6 +87,21 @@ TEST(MeshHealth, AFirstNodeIsFine) {
     EXPECT_EQ(watched.began, std::vector<std::string>{});
 }
 
+TEST(MeshHealth, ANodeThatLosesEverybodyAtOnceBlamesNoSeed) {
+    TestCluster cluster(2);
+    cluster.add("mesh1", "broker", {});
+    for (int i = 0; i < 3; ++i)
+        cluster.add("mesh1", "broker", {0});
+    Watched watched(cluster);
+    watched.run_for(20s);
+    for (std::size_t i = 0; i < 3; ++i)
+        cluster.silence(i);
+    watched.run_for(20s);
+    const std::string text = watched.text(3, HealthCode::no_neighbor);
+    EXPECT_NE(text.find("this host is cut off from them"), std::string::npos) << text;
+    EXPECT_EQ(text.find("ticket"), std::string::npos) << text;
+}
+
 TEST(MeshHealth, ANodeWhoseSeedsAreSilentSaysSoOnceAndWhenItIsOver) {
     TestCluster cluster(2);
     cluster.add("mesh1", "broker", {});
