@@ -22,7 +22,10 @@ live.connection.start();
 // What the server refused, it refuses again: only what did not reach it is tried anew.
 const queries = new QueryClient({
   defaultOptions: {
-    queries: { retry: (times, error) => !(error instanceof ApiError) && times < 2, refetchOnWindowFocus: false },
+    queries: {
+      retry: (times, error) => !(error instanceof ApiError) && times < 2,
+      networkMode: 'always', // A browser without a network still reaches its own machine.
+    },
   },
 });
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Span } from '../src/core/contract';
-import { crossingsOf, storyOf, ticksOf } from '../src/traces/story';
+import { crossingsOf, slowCrossingOf, storyOf, ticksOf } from '../src/traces/story';
 
 const span = (more: Partial<Span>): Span =>
   ({
@@ -48,6 +48,13 @@ describe('time on the network', () => {
       pieces: [{ length_ns: 1e6 }, { from_ns: 4e6, length_ns: 1e6 }],
     });
     expect(crossingsOf([sent, { ...handled, offset_ns: 60e9 }])[0]).toMatchObject({ ns: 2e6, pieces: [] });
+  });
+
+  it('is blamed only if it is long, and most of the trace', () => {
+    const slow = { ...sent, duration_ns: 90e6 };
+    expect(slowCrossingOf({ spans: [slow, handled], duration_ns: 90e6 })?.called.node).toBe('B');
+    expect(slowCrossingOf({ spans: [slow, { ...handled, duration_ns: 60e6 }], duration_ns: 90e6 })).toBeUndefined();
+    expect(slowCrossingOf({ spans: [sent, { ...handled, duration_ns: 1e6 }], duration_ns: 5e6 })).toBeUndefined();
   });
 
   it('leaves out what the caller did first', () => {

@@ -3,6 +3,7 @@
 
 import type { ExperimentEvent, ExperimentNews, ExperimentRun, Experiments, Primitive } from '../core/contract';
 
+const RUNS_MAX = 50; // As the supervisor keeps them.
 const EVENTS_MAX = 4000; // Of one run, as the supervisor keeps them.
 
 export interface HeldRun extends ExperimentRun {
@@ -153,6 +154,7 @@ export class ExperimentLog {
       const events = known?.started_unix_ms === run.started_unix_ms ? known.events : [];
       this.runs.set(run.id, { ...run, events: news ? merged(events, [news]) : events });
     }
+    for (const id of [...this.runs.keys()].slice(0, -RUNS_MAX)) this.runs.delete(id);
     this.revision += 1;
   }
 

@@ -21,6 +21,7 @@ export function useFetched<T>(path: string | null, everyMs?: number): Fetched<T>
     placeholderData: keepPreviousData,
     gcTime: 0,
     refetchInterval: everyMs ?? false,
+    refetchOnWindowFocus: everyMs !== undefined, // A hidden tab does not ask.
     queryFn: ({ signal }) => getJson<T>(path ?? '', AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])),
   });
   return {

@@ -160,6 +160,8 @@ export class WorldStore {
     for (const mesh of world.meshes) this.meshes.set(mesh.name, mesh);
     this.overlayLeftOut = world.overlay_left_out === true;
     this.experiments.forget();
+    this.events = []; // Another console may count anew.
+    this.messages = [];
     this.alerts.clear();
     this.setHurt(this.experiments.hurtNow());
     this.alertIds.clear();
@@ -324,7 +326,11 @@ export class WorldStore {
     this.hold({ ...row, received, issue: undefined });
     this.history.add(row, received);
     this.names.set(row.id, row.name);
-    if (this.names.size > NAMES_MAX) this.names.delete(this.names.keys().next().value ?? '');
+    if (this.names.size <= NAMES_MAX) return;
+    for (const id of this.names.keys()) {
+      if (!this.nodes.has(id)) this.names.delete(id);
+      if (this.names.size <= NAMES_MAX * 0.9) break;
+    }
   }
 
   private hold(node: HeldNode | undefined): void {

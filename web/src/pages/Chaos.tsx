@@ -348,15 +348,7 @@ export function Chaos({ query }: { query: URLSearchParams }): React.JSX.Element 
         {runs.length > 1 && (
           <label className="field">
             <span>Shown</span>
-            <select
-              value={shown?.id}
-              onChange={(event) =>
-                change(
-                  { run: event.target.value === String(runs[0]?.id) ? null : event.target.value, at: null },
-                  'push',
-                )
-              }
-            >
+            <select value={shown?.id} onChange={(event) => change({ run: event.target.value, at: null }, 'push')}>
               {runs.map((run) => (
                 <option key={run.id} value={run.id}>
                   {clock(run.started_unix_ms)} {run.command.replace('grapevine chaos ', '')}
@@ -369,6 +361,11 @@ export function Chaos({ query }: { query: URLSearchParams }): React.JSX.Element 
       {why && (
         <p className="banner" id="chaos-why">
           {withCode(why)}
+        </p>
+      )}
+      {asked && experiments.known && String(shown?.id) !== asked && (
+        <p className="banner">
+          Run {asked} is no longer kept.{shown && ' This is the newest one.'}
         </p>
       )}
       <div className="experiments">

@@ -21,6 +21,9 @@ export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; l
       )}
       {row.ended !== null && <p className="said">Its process ended: {row.ended}.</p>}
       {why?.verdict && <p className="said">{why.verdict}.</p>}
+      {row.state === 'suspected' && why?.by && (
+        <p className="note">Each node judges for itself: one may have declared it dead while others only suspect it.</p>
+      )}
       {!why && (
         <p>
           {loading

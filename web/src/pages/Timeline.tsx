@@ -147,7 +147,7 @@ function useEvents(
     [stored, mine.events, store.events, path],
   );
   const [frozen, setFrozen] = useState<TimelineEvent[] | null>(null);
-  const ready = stored !== undefined;
+  const ready = stored !== undefined && !first.isOfPathBefore;
   useEffect(() => {
     if (!paused) setFrozen(null);
     else if (ready) setFrozen(all);

@@ -46,7 +46,7 @@ export function usePast(
     kept.setHurt(present.experiments.hurtAt(moment));
     queueMicrotask(() => kept.flush());
     return kept;
-  }, [past.data, past.isOfPathBefore, at === null]);
+  }, [past.data, past.isOfPathBefore, at === null, present.experiments.known]);
   return { store, moment, error: past.error };
 }
 

@@ -4,9 +4,11 @@ import { useMemo } from 'react';
 import type { Span, Trace } from '../core/contract';
 import { nanoseconds } from '../core/format';
 import { href, useQueryChange } from '../core/route';
+import { useWorld } from '../live/hooks';
+import { pairOf } from '../topology/links';
 import { Link } from '../ui/Link';
 import { TypeMark } from '../ui/marks';
-import { crossingsOf, storyOf, ticksOf, type Crossing } from './story';
+import { crossingsOf, slowCrossingOf, storyOf, ticksOf, type Crossing } from './story';
 import { barOf, criticalPath, rowsOf } from './waterfall';
 
 const ROWS_MAX = 1500;
@@ -23,6 +25,7 @@ export function Waterfall({ trace, open }: { trace: Trace; open: string | null }
   return (
     <>
       <p className="lead">{storyOf(trace)}</p>
+      <SlowLink trace={trace} />
       <p>
         <small>
           {trace.spans.length} spans over {nanoseconds(trace.duration_ns)}
@@ -101,6 +104,24 @@ export function Waterfall({ trace, open }: { trace: Trace; open: string | null }
         </p>
       )}
     </>
+  );
+}
+
+function SlowLink({ trace }: { trace: Trace }): React.JSX.Element | null {
+  const store = useWorld();
+  const slow = useMemo(() => slowCrossingOf(trace), [trace]);
+  if (!slow) return null;
+  const [a, b] = [slow.caller, slow.called].map(({ node }) => store.nodes.get(store.idOf(node)));
+  return (
+    <p>
+      Most of that time passed between {slow.caller.node} and {slow.called.node}: a long way, a lost packet, or a node
+      that was busy.{' '}
+      {a && b && (
+        <Link to={href('paths', '', { mesh: a.mesh, link: pairOf({ a: a.id, b: b.id }) })}>
+          See what was lost between them
+        </Link>
+      )}
+    </p>
   );
 }
 

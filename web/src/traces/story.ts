@@ -42,6 +42,13 @@ export function crossingsOf(spans: readonly Span[]): Crossing[] {
   });
 }
 
+const SLOW_NS = 20e6;
+
+// The crossing that took most of a slow trace's time.
+export function slowCrossingOf({ spans, duration_ns }: Pick<Trace, 'spans' | 'duration_ns'>): Crossing | undefined {
+  return crossingsOf(spans).find(({ ns }) => ns >= SLOW_NS && 2 * ns > duration_ns);
+}
+
 function attribute(span: Span, name: string): string {
   const value = span.attributes?.[name];
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';

@@ -2,7 +2,7 @@
 
 import { age, byName, perSecond } from '../../core/format';
 import { href } from '../../core/route';
-import { useSeconds } from '../../live/hooks';
+import { useSeconds, useWorld } from '../../live/hooks';
 import type { WorldStore } from '../../live/store';
 import { Link } from '../../ui/Link';
 import type { Flow } from '../links';
@@ -25,11 +25,17 @@ export function Worst({
 }): React.JSX.Element {
   const now = useSeconds() + store.clockAheadMs;
   const all = worstNodes(store, mesh);
+  const isNow = useWorld() === store;
   return (
     <section className="panel worst" aria-labelledby="worst">
       <h2 id="worst">
         Worst nodes{' '}
-        {all.length > WORST && <Link to={href('nodes', '', { state: 'trouble', mesh })}>all {all.length}</Link>}
+        {all.length > WORST &&
+          (isNow ? (
+            <Link to={href('nodes', '', { state: 'trouble', mesh })}>all {all.length}</Link>
+          ) : (
+            <small>of {all.length}</small>
+          ))}
       </h2>
       {all.length === 0 && (
         <p className="note">{store.meshes.size > 0 ? 'No node is in trouble.' : 'No node was down or suspected.'}</p>
