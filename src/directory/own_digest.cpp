@@ -16,6 +16,7 @@ constexpr double kCpuReference = 1000.0;
 constexpr std::uint32_t kMemoryReferenceKib = 16U * 1024U;
 
 constexpr std::uint32_t kCpuNoise = 10;  // Millicores.
+constexpr std::uint32_t kCpuIdle = 2;    // No idle node needs more.
 // Members with the usual staleness keep an entry that is not linked for 20 s.
 constexpr base::Duration kGainWaitMax = std::chrono::seconds(12);
 // With so much for each member, the digests of a mesh whose neighbours all change come at 200 a second.
@@ -136,6 +137,8 @@ bool OwnDigest::load_moved(const wire::Load& load) const {
         load.memory_budget_kib > 0 ? load.memory_budget_kib : std::max(said_load_.memory_kib, kMemoryReferenceKib);
     const auto [less, more] = std::minmax(load.cpu_millicores, said_load_.cpu_millicores);
     if (more - less >= kCpuNoise && more / 2 >= less) return true;
+    // What rode along with the digests of its start would else be its load for ever.
+    if (said_load_.cpu_millicores > kCpuIdle && load.cpu_millicores <= said_load_.cpu_millicores / 3) return true;
     return difference(load.cpu_millicores, said_load_.cpu_millicores) > config_.load_change * cpu ||
            difference(load.memory_kib, said_load_.memory_kib) > config_.load_change * memory;
 }

@@ -73,6 +73,18 @@ TEST(OwnDigest, SmallLoadChangesAndCountersRideAlong) {
     EXPECT_EQ(node.said()[0].load.cpu_millicores, 151U);
 }
 
+TEST(OwnDigest, TheLoadOfAStartDoesNotStay) {
+    Node node;
+    node.directory.set_load({6, 0, 0, 0}, at(0s), node.out);
+    node.start(at(0s));
+    node.run([&] { node.directory.set_load({1, 0, 0, 0}, at(3s), node.out); });
+    EXPECT_EQ(node.said().size(), 1U);
+    for (const std::uint32_t noise : {0U, 6U, 0U}) {
+        node.run([&] { node.directory.set_load({noise, 0, 0, 0}, at(6s), node.out); });
+        EXPECT_TRUE(node.said().empty());
+    }
+}
+
 TEST(OwnDigest, WithoutBudgetOneCoreIsTheMeasure) {
     Node node;
     node.start(at(0s));

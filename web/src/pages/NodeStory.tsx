@@ -106,7 +106,7 @@ export function Loads({ row, store }: { row: HeldNode; store: WorldStore }): Rea
   return (
     <section className="whole">
       <h2>
-        Load <small>as it reports; dashed: its budget</small>
+        Load <small>as it reported {age(store.ageOf(row))} ago; dashed: its budget</small>
       </h2>
       {points.length < 2 ? (
         <p>It has reported its load only once so far.</p>

@@ -25,7 +25,7 @@ export function VerdictBar(): React.JSX.Element {
         <OverallBadge overall={overall} /> <span className="said">{text}</span>
       </p>
       {since !== null && <span className="since">{age(now - since)} ago</span>}
-      <Remedy alert={alert ?? null} />
+      <Remedy alert={alert ?? null} of={text} />
       {overall !== 'well' && (
         <Link to={href('alerts')}>
           {alert ? 'All alerts' : seen > 0 ? 'Those that were seen' : 'Alerts and sources'}
@@ -71,7 +71,8 @@ export function remedyOf(node: HeldNode | undefined): Action | null {
   return node.process === 'ended' && actions.includes('restart') ? 'restart' : null;
 }
 
-export function Remedy({ alert }: { alert: AlertRow | null }): React.JSX.Element {
+// `of` is the sentence beside it, which may be about many nodes.
+export function Remedy({ alert, of }: { alert: AlertRow | null; of?: string }): React.JSX.Element {
   const store = useWorld();
   const node = alert?.node ? store.nodes.get(alert.node) : undefined;
   // Who was asked about stays in the dialog, whatever becomes the worst meanwhile.
@@ -84,6 +85,7 @@ export function Remedy({ alert }: { alert: AlertRow | null }): React.JSX.Element
       {node && remedy && !why && (
         <button type="button" onClick={() => setAsked({ node, action: remedy })}>
           {remedy === 'resume' ? 'Resume' : 'Restart'}
+          {of !== undefined && !of.includes(node.name) && ` ${node.name}`}
         </button>
       )}
       {asked && <Confirm node={asked.node} action={asked.action} onClose={() => setAsked(null)} />}

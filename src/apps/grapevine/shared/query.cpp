@@ -7,7 +7,6 @@
 #include <chrono>
 #include <ctime>
 #include <fstream>
-#include <optional>
 
 #include <boost/json.hpp>
 
@@ -83,26 +82,18 @@ base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSel
 
 constexpr const char* kSupervisorTimeout = "40s";  // Longer than the supervisor's own deadline.
 
-// Absent unless the node runs inside an `up --in-process`, which is no supervisor.
-std::optional<base::Error> explain_in_process(const io::NodeRecord& node) {
+bool is_up_in_process(const io::NodeRecord& node) {
     std::ifstream words("/proc/" + std::to_string(node.pid) + "/cmdline");
-    for (std::string word; std::getline(words, word, '\0');) {
-        if (!word.starts_with("--in-process")) continue;
-        return base::Error{base::ErrorCode::not_found,
-                           "the nodes of `grapevine up --in-process` (process " + std::to_string(node.pid) +
-                               ") cannot be started, ended or hurt one by one; for that, run `up` without this flag"};
-    }
-    return std::nullopt;
+    for (std::string word; std::getline(words, word, '\0');)
+        if (word.starts_with("--in-process")) return true;
+    return false;
 }
 
 base::Result<std::string> run_dir_of(const cli::Parsed& parsed) {
     if (parsed.has("--up")) return parsed.text("--up");
     auto found = io::only_supervisor();
-    if (found) return std::move(found->run_dir);
-    if (found.error().code == base::ErrorCode::not_found)
-        for (const io::NodeRecord& node : running_nodes().value_or(std::vector<io::NodeRecord>{}))
-            if (auto why = explain_in_process(node)) return tl::unexpected(*std::move(why));
-    return tl::unexpected(found.error());
+    if (!found) return tl::unexpected(found.error());
+    return std::move(found->run_dir);
 }
 
 }  // namespace
@@ -206,7 +197,8 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
     const bool may_be = error.code == base::ErrorCode::not_found;
     const auto node = may_be ? running_node({{}, name}) : base::Result<io::NodeRecord>(tl::unexpected(error));
     if (name.empty() || !node) return error;
-    if (auto why = explain_in_process(*node)) return *std::move(why);
+    if (is_up_in_process(*node))
+        return {base::ErrorCode::not_found, node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
     if (const auto supervisors = io::SupervisorRegistry::open()) {
         for (const io::SupervisorRecord& supervisor : supervisors->list()) {
             if (!node->data_dir.starts_with(supervisor.run_dir + "/")) continue;

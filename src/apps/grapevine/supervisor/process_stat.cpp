@@ -55,7 +55,8 @@ ProcessRates rates_between(const ProcessSample& from, const ProcessSample& to) {
     const double seconds = std::chrono::duration<double>(to.at - from.at).count();
     if (seconds <= 0 || to.cpu_ns < from.cpu_ns || to.wakeups < from.wakeups) return {};
     return {.cpu_percent = static_cast<double>(to.cpu_ns - from.cpu_ns) / 1e7 / seconds,
-            .wakeups_per_s = static_cast<double>(to.wakeups - from.wakeups) / seconds};
+            .wakeups_per_s = static_cast<double>(to.wakeups - from.wakeups) / seconds,
+ .is_measured = true};
 }
 
 }  // namespace grapevine::apps

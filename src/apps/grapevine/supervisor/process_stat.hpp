@@ -32,6 +32,7 @@ std::optional<ProcessSample> sample_process(pid_t pid, base::TimePoint now, Deta
 struct ProcessRates {
     double cpu_percent = 0;  // Of one core.
     double wakeups_per_s = 0;
+    bool is_measured = false;
 };
 ProcessRates rates_between(const ProcessSample& from, const ProcessSample& to);
 

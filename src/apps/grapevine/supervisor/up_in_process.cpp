@@ -22,6 +22,7 @@ namespace {
 
 constexpr base::Duration kLookWhileBroken = std::chrono::milliseconds(100);
 constexpr base::Duration kLookWhileWhole = std::chrono::seconds(1);
+constexpr base::Duration kIdleAfter = std::chrono::seconds(30);
 
 std::size_t usable_cores() {
     cpu_set_t cores;
@@ -76,14 +77,24 @@ private:
             return stop(cli::Exit::failed);
         }
         if (runtime_.now() - sampled_ >= kLookWhileWhole || is_whole() != was_whole) sample();
-        if (is_whole() && !was_whole) converged_after_ = runtime_.now() - broken_since_;
+        if (is_whole() && !was_whole) {
+            converged_after_ = runtime_.now() - broken_since_;
+            settled_at_ = runtime_.now() + kIdleAfter;
+        }
         if (was_whole && !is_whole()) broken_since_ = runtime_.now();
         if (is_whole() != was_whole && !(options_.json && options_.duration)) report();
         if (!options_.json && inspect_terminal(STDOUT_FILENO).live)
             screen_.draw({line()});
-        else if (!options_.json && was_whole && is_whole() && was_overloaded && status_.overloaded == 0)
+        else if (!options_.json && was_whole && is_whole() && status_.overloaded == 0 && (was_overloaded || has_settled()))
             report();
         runtime_.at(runtime_.now() + (is_whole() ? kLookWhileWhole : kLookWhileBroken), {}, [this] { look(); });
+    }
+
+    // True once after each convergence, whose own line has the cost of getting there.
+    bool has_settled() {
+        if (runtime_.now() < settled_at_) return false;
+        settled_at_ = base::TimePoint::max();
+        return true;
     }
 
     void sample() {
@@ -139,6 +150,7 @@ private:
     const base::TimePoint began_ = runtime_.now();
     base::TimePoint broken_since_ = began_;
     base::Duration converged_after_{};
+    base::TimePoint settled_at_ = base::TimePoint::max();
     io::LoadSampler sampler_{began_};
     base::TimePoint sampled_ = began_;
     io::ProcessLoad load_;

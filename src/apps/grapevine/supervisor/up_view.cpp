@@ -52,16 +52,20 @@ Cell state_cell(const Terminal& terminal, const ClusterRow& row, std::size_t exp
     return is_well(row, expected) ? Cell{"ok", Tint::good} : Cell{"joining", Tint::warn};
 }
 
+std::string rate_text(double rate, bool is_measured) {
+    return is_measured ? short_number(rate) : "-";
+}
+
 std::vector<Cell> cells_of(const Terminal& terminal, const ClusterRow& row, std::size_t expected) {
     const bool alive = row.state != ChildState::ended && row.state != ChildState::waiting;
     const auto shown = [alive](std::string text) { return Cell{alive ? std::move(text) : "-"}; };
     return {{row.name, alive ? Tint::plain : Tint::dim},
             {row.id.substr(0, 10), Tint::dim},
             shown(std::to_string(row.pid)),
-            shown(short_number(row.rates.cpu_percent)),
+            shown(rate_text(row.rates.cpu_percent, row.rates.is_measured)),
             shown(memory_text(row.rss_kib)),
             shown(memory_text(row.pss_kib)),
-            shown(short_number(row.rates.wakeups_per_s)),
+            shown(rate_text(row.rates.wakeups_per_s, row.rates.is_measured)),
             shown(std::to_string(row.peers)),
             shown(std::to_string(row.directory_size)),
             state_cell(terminal, row, expected)};
@@ -83,6 +87,7 @@ std::vector<Column> table_columns() {
 struct MeshSummary {
     std::size_t nodes = 0, running = 0, agreeing = 0;
     double cpu_percent = 0, wakeups_per_s = 0;
+    bool has_rates = false;
     std::uint64_t rss_kib = 0, pss_kib = 0;
 };
 
@@ -94,6 +99,7 @@ std::map<std::string, MeshSummary> summaries_of(const std::vector<ClusterRow>& r
         mesh.running += row.state == ChildState::ready ? 1U : 0U;
         mesh.cpu_percent += row.rates.cpu_percent;
         mesh.wakeups_per_s += row.rates.wakeups_per_s;
+        mesh.has_rates = mesh.has_rates || row.rates.is_measured;
         mesh.rss_kib += row.rss_kib;
         mesh.pss_kib += row.pss_kib;
     }
@@ -110,9 +116,9 @@ std::string summary_line(const Terminal& terminal, const std::string& name, cons
         tinted(terminal, whole ? Tint::good : Tint::warn,
                std::to_string(mesh.agreeing) + " of " + std::to_string(mesh.nodes) + " agree");
     std::string line = tinted(terminal, Tint::bold, name) + "  " + agreement + "  cpu " +
-                       short_number(mesh.cpu_percent) + " %  rss " + memory_text(mesh.rss_kib) + "  pss " +
+                       rate_text(mesh.cpu_percent, mesh.has_rates) + " %  rss " + memory_text(mesh.rss_kib) + "  pss " +
                        memory_text(mesh.pss_kib);
-    if (terminal.columns >= 100) line += "  wake-ups " + short_number(mesh.wakeups_per_s) + "/s";
+    if (terminal.columns >= 100) line += "  wake-ups " + rate_text(mesh.wakeups_per_s, mesh.has_rates) + "/s";
     return line;
 }
 
