@@ -51,7 +51,7 @@
 // 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
 //     would refresh its digest. Nobody goes stale for want of these words.
 // 22. A node that had no neighbour during a mass failure has missed more deaths than rules 10 and 12 let it learn in
-//     time. So it asks its sync peers for the members that are *lost*: once linked, and cut off for kProbeWait. A peer
+//     time. So it asks its sync peers for the members that are *lost*: once linked, and cut off for long. A peer
 //     that has buried one answers with a *notice*, an accusation of its own that is not confirmed. The member then goes
 //     stale at once. A notice is not passed on, and does nothing to a member that is not lost.
 //

@@ -40,7 +40,8 @@ public:
 
     void start(base::TimePoint now);
     // Own facts. Addresses and neighbours count when they differ from what is known; the load when it moved by
-    // load_change of the budget since it was last said, or the CPU time has doubled or halved (from less than 10 millicores, only a fall to a third counts); counters never.
+    // load_change of the budget since it was last said, or the CPU time has doubled or halved (from less than 10
+    // millicores, only a fall to a third counts); counters never.
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);

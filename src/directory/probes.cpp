@@ -20,6 +20,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
     std::size_t flaws = survey.flaws;
     std::int64_t linked_between = 0;
     lost_.clear();
+    std::vector<base::EndpointId> lately_lost;
     for (std::size_t back = 1; back < count; ++back) {
         const auto& [id, entry, is_linked, vouched_at] = survey.members[(survey.self + count - back) % count];
         const bool is_suspected = suspicions.find(id) != nullptr;
@@ -27,13 +28,17 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         if (is_linked || is_suspected || now < entry->heard_at + patience) continue;
         const base::Duration cut_off = now - std::max(*entry->cut_off_at, entry->heard_at + patience);
         if (cut_off >= (entry->was_linked ? kProbeWait : config_.staleness / 3)) ++flaws;
-        if (is_majority_ && entry->was_linked && cut_off >= kProbeWait) lost_.push_back(id);
+        if (is_majority_ && entry->was_linked) (cut_off >= kProbeWait ? lost_ : lately_lost).push_back(id);
         if (!entry->was_linked || linked_between > cut_off / kProbeWait) continue;
         if (open_.size() >= (survey.linked > 1 ? kProbesMax : kProbesAloneMax) ||
             now < entry->probed_at + 2 * kProbeWait)
             continue;
         entry->probed_at = now;
         begin(id, Reason::cut_off, now, out);
+    }
+    if (lost_.size() + lately_lost.size() > kProbesMax) {
+        flaws += lately_lost.size();
+        lost_.insert(lost_.end(), lately_lost.begin(), lately_lost.end());
     }
     std::ranges::sort(lost_);
     note_flaws(flaws, now);

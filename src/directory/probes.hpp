@@ -16,6 +16,7 @@
 //  4. While there are flaws, or members are cut off for long, directories are compared with a random neighbour: at
 //     once, then more and more rarely. New flaws bring the first pace back only after a pause: a liar can make them.
 //     For a member that was linked, kProbeWait is long: by then somebody has accused it, and this node has missed that.
+//     If over kProbesMax such members are cut off and not accused, it has missed a mass failure, and does not wait.
 
 #include <cstddef>
 #include <cstdint>
@@ -57,7 +58,7 @@ public:
     // This node is late: answers may wait unread, and nothing here is urgent.
     void postpone(base::TimePoint until);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // By the last survey: who was linked and is cut off for kProbeWait; nobody if it is this node that is (rule 2).
+    // By the last survey: the once linked members of rule 4; nobody if it is this node that is cut off (rule 2).
     [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
 
 private:

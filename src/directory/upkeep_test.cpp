@@ -115,6 +115,20 @@ TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
     EXPECT_NE(node.directory.find(id(3)), nullptr) << "if the peer lied, the same digest brings it back";
 }
 
+TEST(Upkeep, ManyWhoAreCutOffTogetherAreLostWithoutAWait) {
+    Chain node;
+    constexpr std::uint32_t kFirst = 10, kLast = kFirst + kProbesMax;
+    node.hear(linked_digest(3, 2, {2, kFirst}), at(10s));
+    for (std::uint32_t n = kFirst; n <= kLast; ++n)
+        node.hear(linked_digest(n, 1, {n == kFirst ? 3 : n - 1, n == kLast ? 4 : n + 1}), at(10s));
+    node.hear(linked_digest(4, 2, {0, kLast}), at(10s));
+    node.live_until(at(20s));
+    node.hear(linked_digest(3, 3, {2}), at(20s));
+    node.hear(linked_digest(4, 3, {0}), at(20s));
+    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(21s))).empty());
+    EXPECT_EQ(node.directory.lost().size(), kProbesMax + 1);
+}
+
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));

@@ -9,7 +9,8 @@ base::Result<SupervisorRecord> only_supervisor(const base::Result<SupervisorRegi
     if (!registry) return tl::unexpected(registry.error());
     std::vector<SupervisorRecord> records = registry->list();
     if (records.empty())
-        return base::fail(base::ErrorCode::not_found, "no `grapevine up` of yours runs on this machine, or only one with --in-process");
+        return base::fail(base::ErrorCode::not_found,
+                          "no `grapevine up` of yours runs on this machine, or only one with --in-process");
     if (records.size() > 1) {
         constexpr std::size_t kShown = 4;
         std::string text;

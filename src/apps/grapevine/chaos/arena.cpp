@@ -40,8 +40,9 @@ base::Result<Arena> enter(const cli::Parsed& parsed, Faults faults) {
     const auto nodes = (*cluster)->nodes();
     if (faults == Faults::needed &&
         std::none_of(nodes.begin(), nodes.end(), [](const chaos::Node& node) { return node.accepts_faults; }))
-        return base::fail(base::ErrorCode::denied,
-                          "no node that runs allows faults; start them with grapevine up --allow-faults, without --in-process");
+        return base::fail(
+            base::ErrorCode::denied,
+            "no node that runs allows faults; start them with grapevine up --allow-faults, without --in-process");
     auto lock = only_one();
     if (!lock) return tl::unexpected(lock.error());
     return Arena{std::move(*lock), std::move(*cluster)};

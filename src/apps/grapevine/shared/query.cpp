@@ -198,7 +198,8 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
     const auto node = may_be ? running_node({{}, name}) : base::Result<io::NodeRecord>(tl::unexpected(error));
     if (name.empty() || !node) return error;
     if (is_up_in_process(*node))
-        return {base::ErrorCode::not_found, node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
+        return {base::ErrorCode::not_found,
+                node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
     if (const auto supervisors = io::SupervisorRegistry::open()) {
         for (const io::SupervisorRecord& supervisor : supervisors->list()) {
             if (!node->data_dir.starts_with(supervisor.run_dir + "/")) continue;

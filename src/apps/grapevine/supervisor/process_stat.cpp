@@ -56,7 +56,7 @@ ProcessRates rates_between(const ProcessSample& from, const ProcessSample& to) {
     if (seconds <= 0 || to.cpu_ns < from.cpu_ns || to.wakeups < from.wakeups) return {};
     return {.cpu_percent = static_cast<double>(to.cpu_ns - from.cpu_ns) / 1e7 / seconds,
             .wakeups_per_s = static_cast<double>(to.wakeups - from.wakeups) / seconds,
- .is_measured = true};
+            .is_measured = true};
 }
 
 }  // namespace grapevine::apps

@@ -85,7 +85,8 @@ private:
         if (is_whole() != was_whole && !(options_.json && options_.duration)) report();
         if (!options_.json && inspect_terminal(STDOUT_FILENO).live)
             screen_.draw({line()});
-        else if (!options_.json && was_whole && is_whole() && status_.overloaded == 0 && (was_overloaded || has_settled()))
+        else if (!options_.json && was_whole && is_whole() && status_.overloaded == 0 &&
+                 (was_overloaded || has_settled()))
             report();
         runtime_.at(runtime_.now() + (is_whole() ? kLookWhileWhole : kLookWhileBroken), {}, [this] { look(); });
     }
