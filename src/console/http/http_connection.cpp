@@ -271,6 +271,8 @@ bool Connection::push(std::string_view text) {
     if (!streaming_) return false;
     if (pending_.size() + in_flight_.size() + text.size() > server_->limits_.stream_backlog_max) {
         ++server_->counters_.streams_dropped;
+        error_code ignored;  // With a reset: an orderly end would wait in the kernel, behind what it does not read.
+        stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
         close();
         return false;
     }
