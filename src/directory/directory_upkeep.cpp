@@ -130,7 +130,7 @@ bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
 std::optional<base::Bytes> Directory::notice(const base::EndpointId& id, base::TimePoint now) {
     const Tombstone* grave = table_.tombstone(id);
     if (grave == nullptr || grave->until <= now || table_.find(id) != nullptr) return {};
-    if (grave->cause != RemovalCause::died && grave->cause != RemovalCause::left) return {};
+    if (grave->cause == RemovalCause::displaced) return {};  // That says nothing of the member.
     if (!notices_.take(config_.notices, now)) return {};
     return accusation(id, grave->sequence, wire::AccusationPhase::suspected, wire::AccusationReason::silent, {});
 }

@@ -36,7 +36,8 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         entry->probed_at = now;
         begin(id, Reason::cut_off, now, out);
     }
-    if (lost_.size() + lately_lost.size() > kProbesMax) {
+    if (lost_.size() + lately_lost.size() > kProbesMax) hurry_until_ = now + 2 * kProbeWait;
+    if (now < hurry_until_) {
         flaws += lately_lost.size();
         lost_.insert(lost_.end(), lately_lost.begin(), lately_lost.end());
     }

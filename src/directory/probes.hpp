@@ -83,6 +83,7 @@ private:
     base::EndpointId missing_;  // Rule 3: who did not answer,
     std::uint32_t missed_ = 0;  // so many times.
     std::size_t flaws_ = 0;
+    base::TimePoint hurry_until_ = base::TimePoint::min();  // Rule 4: it has missed a mass failure.
     std::optional<base::TimePoint> compare_at_;
     base::TimePoint compared_at_ = base::TimePoint::min();
     base::Duration compare_wait_ = kCompareWaitMin;
