@@ -92,6 +92,7 @@ def a_laptop_moves(home):
         host, _, started = laptop(stack, home)
         nodes = [(host, node) for _, host, node in started]
         all_know_all(nodes)
+        alone = start_all(stack, [(host, ("node", "--mesh", "alone", "--type", "x"))])  # Nobody tells it anything.
         host.lose_address()
         host.get_address("10.2.0.2")
 
@@ -100,9 +101,9 @@ def a_laptop_moves(home):
             return all(len(one) == 3 and all(addrs and addrs[0].startswith("10.2.0.2:") for addrs in one.values())
                        for one in known)
         cli.wait_until(moved, 60, "everybody knows the new address of everybody")
-        for node in (node for _, node in nodes):
-            record = json.loads((host.home / "grapevine" / (node["id"] + ".json")).read_text())
-            assert record["addrs"][0].startswith("10.2.0.2:"), "so does who asks this machine"
+        records = [host.home / "grapevine" / (node["id"] + ".json") for _, _, node in started + alone]
+        cli.wait_until(lambda: all(json.loads(file.read_text())["addrs"][0].startswith("10.2.0.2:") for file in records),
+                       10, "so does who asks this machine")
 
 
 def a_laptop_is_opened_elsewhere(home):

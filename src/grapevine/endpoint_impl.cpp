@@ -52,6 +52,10 @@ void Endpoint::Impl::on_health(const telemetry::HealthNews& news) {
     if (tap_) tap_->on_health(news);
 }
 
+void Endpoint::Impl::on_moved() {
+    if (tap_) tap_->on_moved();
+}
+
 void Endpoint::Impl::on_event(stack::Event& event) {
     if (tap_) tap_->on_event(event);
     std::visit(base::Overloaded{

@@ -33,6 +33,7 @@ public:
     virtual ~EventTap() = default;
     virtual void on_event(stack::Event& event) = 0;
     virtual void on_health(const telemetry::HealthNews& news) = 0;
+    virtual void on_moved() = 0;
     // The endpoint is about to say goodbye.
     virtual void on_leaving() = 0;
 };
@@ -49,6 +50,7 @@ public:
 
     void on_event(stack::Event& event) override;
     void on_health(const telemetry::HealthNews& news) override;
+    void on_moved() override;
 
     io::Host& host() { return *host_; }
     stack::Stack& stack() { return host_->stack(); }

@@ -110,6 +110,10 @@ void MeshPart::refresh_record() {
     if (!status) host_.runtime().log().write(io::LogLevel::warn, "registry", "%s", status.error().message.c_str());
 }
 
+void MeshPart::on_moved() {
+    if (data_dir_ && published_at_ != host_.addrs()) refresh_record();
+}
+
 void MeshPart::on_event(stack::Event& event) {
     if (control_) control_->on_event(event);
     if (const auto* done = std::get_if<stack::PingDone>(&event)) finish_ping(*done);
@@ -124,8 +128,7 @@ void MeshPart::on_event(stack::Event& event) {
     const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
     const bool is_renamed = changed != nullptr && changed->change != stack::EntryChange::updated && data_dir_ &&
                             record_.name != host_.stack().node().own_name();
-    const bool is_moved = changed != nullptr && data_dir_ && published_at_ != host_.addrs();
-    if (is_renamed || is_moved) refresh_record();
+    if (is_renamed) refresh_record();
     if (memory_) memory_->on_event(event);
     if (discovery_) discovery_->on_event(event);
     if (admission_) keep_admission(event);

@@ -50,6 +50,7 @@ public:
 
     // mesh_health.cpp
     void on_health(const telemetry::HealthNews& news) override;
+    void on_moved() override;
 
     // What the application wants to hear of; empty ones are not called.
     struct Listeners {

@@ -226,6 +226,7 @@ void Host::on_addrs_changed() {
     relays_->set_addrs(relay_addrs());
     relays_->on_network_changed();
     if (port_mapping_) port_mapping_->network_changed();
+    listener_.on_moved();
 }
 
 // The forwarded port first: it leads here from everywhere.

@@ -66,6 +66,8 @@ public:
     virtual void on_event(stack::Event& event) = 0;  // What is in it may be taken.
     // An issue of the node began, lasts, or has ended; it is in the log already. As on_event().
     virtual void on_health(const telemetry::HealthNews& /*news*/) {}
+    // Host::addrs() may have changed. As on_event().
+    virtual void on_moved() {}
 };
 
 class Host {
