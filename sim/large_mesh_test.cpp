@@ -47,8 +47,8 @@ TEST(LargeMesh, ThoseWhoDieTogetherWithTheirNeighboursAreFound) {
     EXPECT_TRUE(half.kill(kLargeMeshNodes / 2, 10s));
     EXPECT_EQ(half.false_removals(), 0U);
     SettledMesh most(kLargeMeshNodes, 2);
-    EXPECT_TRUE(most.kill(kLargeMeshNodes * 4 / 5, 20s));
-    EXPECT_EQ(most.total("directory.stale"), 0U) << "by probes, not by waiting";
+    EXPECT_TRUE(most.kill(kLargeMeshNodes * 4 / 5, 15s)) << "waiting until they are stale takes 20 s";
+    EXPECT_EQ(most.false_removals(), 0U);
 }
 
 TEST(LargeMesh, ANodeThatIsCutOffForgetsEverybodyWithinTheStalenessAndAccusesNobodyWhenItIsBack) {

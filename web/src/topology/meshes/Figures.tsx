@@ -20,7 +20,7 @@ export function Counts({
       )}
       {RANKED.filter((health) => counts.has(health)).map((health) => {
         const { sign, tone, words } = HEALTH[health];
-        const said = health === 'well' ? 'well' : words;
+        const said = { well: 'well', issue: 'with a problem', over: 'over budget' }[health as string] ?? words;
         return (
           <span key={health} title={`${counts.get(health)} ${said}`}>
             <span className={`ink-${tone}`} aria-hidden="true">
