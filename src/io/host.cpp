@@ -265,7 +265,6 @@ void Host::touch() {
     if (!in_turn_ && !turn_task_) turn_task_ = runtime_.defer([this] { turn(); });
 }
 
-// The router gets its answer's time while the stack says goodbye (stack::kLeaveMin).
 void Host::leave() {
     if (port_mapping_) port_mapping_->end();
     stack_->leave(now());
@@ -330,9 +329,16 @@ void Host::finish_turn() {
     arm();
 }
 
+// Whoever hears Left ends the process, so that waits until the router has taken its port back.
 std::optional<stack::Event> Host::next_event() {
-    auto event = leak_watch_.poll_event();
-    return event ? std::move(event) : stack_->poll_event();
+    if (auto event = leak_watch_.poll_event()) return event;
+    while (auto event = stack_->poll_event()) {
+        if (!std::holds_alternative<stack::Left>(*event)) return event;
+        owes_left_ = true;
+    }
+    if (!owes_left_ || (port_mapping_ && port_mapping_->is_ending())) return std::nullopt;
+    owes_left_ = false;
+    return stack::Left{};
 }
 
 // A listener may cause another event by each that it hears, so a round is bounded, too.

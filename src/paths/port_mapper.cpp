@@ -173,9 +173,9 @@ void PortMapper::on_search_answer(std::string_view datagram, base::TimePoint now
 }
 
 void PortMapper::on_reply(const RouterReply& reply, base::TimePoint now, PortMapperEffects& out) {
-    if (phase_ != Phase::upnp) return;
+    if (phase_ != Phase::upnp && !upnp_.is_withdrawing()) return;
     upnp_.on_reply(reply, out);
-    follow_upnp(now, out);
+    if (phase_ == Phase::upnp) follow_upnp(now, out);
 }
 
 void PortMapper::follow_upnp(base::TimePoint now, PortMapperEffects& out) {
@@ -209,8 +209,16 @@ std::optional<base::TimePoint> PortMapper::next_deadline() const {
     return phase_ == Phase::upnp ? upnp_.next_deadline() : deadline_;
 }
 
+// The router may have granted what was asked for, though its answer has not come yet.
 void PortMapper::end(PortMapperEffects& out) {
-    if (mapping_) remove(mapping_->protocol, out);
+    if (mapping_)
+        remove(mapping_->protocol, out);
+    else if (phase_ == Phase::pcp)
+        remove(MappedBy::pcp, out);
+    else if (phase_ == Phase::nat_pmp && nat_pmp_address_)
+        remove(MappedBy::nat_pmp, out);
+    else if (phase_ == Phase::upnp)
+        upnp_.withdraw();
     mapping_.reset();
     phase_ = Phase::resting;
     deadline_.reset();

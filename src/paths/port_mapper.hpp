@@ -87,7 +87,7 @@ public:
     void on_reply(const RouterReply& reply, base::TimePoint now, PortMapperEffects& out);
     void on_deadline(base::TimePoint now, PortMapperEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Deletes the mapping. Nothing follows until the network changes.
+    // Deletes the mapping, also one that has only been asked for. Nothing else follows until the network changes.
     void end(PortMapperEffects& out);
 
     [[nodiscard]] const std::optional<MappedPort>& mapping() const { return mapping_; }

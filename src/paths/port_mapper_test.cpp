@@ -274,5 +274,33 @@ TEST_F(PortMapperTest, TheEndDeletesTheMapping) {
     EXPECT_EQ(mapper_.next_deadline(), std::nullopt);
 }
 
+TEST_F(PortMapperTest, TheEndDeletesWhatWasOnlyAskedFor) {
+    change_network();
+    run([&](auto& out) { mapper_.end(out); });
+    EXPECT_EQ(asked(), kPcp);
+    now_ += 1min;
+    change_network();
+    wait();
+    hear(NatPmpAddress{100, kExternal});
+    run([&](auto& out) { mapper_.end(out); });
+    EXPECT_EQ(asked(), kNatPmp);
+}
+
+TEST_F(PortMapperTest, AMappingByUpnpThatIsGrantedAfterTheEndIsDeleted) {
+    change_network();
+    run([&](auto& out) { mapper_.on_port_unreachable(now_, out); });
+    run([&](auto& out) { mapper_.on_search_answer(testing::search_answer(), now_, out); });
+    reply(testing::description({"/ctl"}));
+    reply(testing::address_reply("5.6.7.8"));
+    run([&](auto& out) { mapper_.end(out); });
+    EXPECT_TRUE(out_.empty());
+    reply({200, ""});
+    ASSERT_EQ(out_.size(), 1U);
+    EXPECT_NE(std::get<CallRouter>(out_.front()).action.find("#DeletePortMapping"), std::string::npos);
+    reply({200, ""});
+    EXPECT_TRUE(out_.empty());
+    EXPECT_EQ(mapper_.mapping(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace grapevine::paths

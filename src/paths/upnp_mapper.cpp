@@ -44,12 +44,16 @@ void UpnpMapper::on_search_answer(std::string_view answer, PortMapperEffects& ou
 }
 
 void UpnpMapper::on_reply(const RouterReply& reply, PortMapperEffects& out) {
-    if (step_ == Step::describing)
+    if (step_ == Step::describing) {
         on_description(reply, out);
-    else if (step_ == Step::asking_address)
+    } else if (step_ == Step::asking_address) {
         on_address(reply, out);
-    else if (step_ == Step::mapping)
+    } else if (step_ == Step::mapping) {
         on_mapping(reply, out);
+    } else if (step_ == Step::withdrawing) {
+        step_ = Step::idle;
+        if (reply.status == 200) out.emplace_back(deletion());
+    }
 }
 
 void UpnpMapper::on_description(const RouterReply& reply, PortMapperEffects& out) {
@@ -72,6 +76,7 @@ void UpnpMapper::on_address(const RouterReply& reply, PortMapperEffects& out) {
 void UpnpMapper::on_mapping(const RouterReply& reply, PortMapperEffects& out) {
     if (reply.status == 200) {
         step_ = Step::mapped;
+        deletion_ = deletion();
         return;
     }
     const unsigned error = wire::decode_upnp_error(reply.body).value_or(0);
@@ -97,10 +102,19 @@ void UpnpMapper::ask_mapping(PortMapperEffects& out) {
          wire::upnp_add_mapping(service.type, {port_, local_port_, gateway_.self, lifetime_}), out);
 }
 
-void UpnpMapper::remove(PortMapperEffects& out) {
-    if (step_ != Step::mapped) return;
+CallRouter UpnpMapper::deletion() const {
     const wire::UpnpService& service = services_.front();
-    call(Step::idle, service.control, wire::upnp_delete_mapping(service.type, port_), out);
+    wire::UpnpCall what = wire::upnp_delete_mapping(service.type, port_);
+    return {service.control.host.port, service.control.path, std::move(what.action), std::move(what.body)};
+}
+
+void UpnpMapper::remove(PortMapperEffects& out) {
+    step_ = Step::idle;
+    if (deletion_) out.emplace_back(*std::exchange(deletion_, std::nullopt));
+}
+
+void UpnpMapper::withdraw() {
+    step_ = step_ == Step::mapping ? Step::withdrawing : Step::idle;
 }
 
 void UpnpMapper::next_service(std::string why, PortMapperEffects& out) {

@@ -41,10 +41,14 @@ public:
     void on_reply(const RouterReply& reply, PortMapperEffects& out);
     void on_deadline(base::TimePoint now, PortMapperEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Deletes the mapping. The reply changes nothing.
+    // Deletes the mapping that was granted last, also while it is being renewed. The reply changes nothing.
     void remove(PortMapperEffects& out);
+    // Asks nothing more. A mapping that has been asked for is deleted when the reply says that it was granted, and no
+    // sooner: the port may be another host's.
+    void withdraw();
 
     [[nodiscard]] State state() const;
+    [[nodiscard]] bool is_withdrawing() const { return step_ == Step::withdrawing; }
     // After `mapped`.
     [[nodiscard]] const wire::Ipv4& external() const { return external_; }
     [[nodiscard]] std::uint16_t external_port() const { return port_; }
@@ -54,7 +58,7 @@ public:
     [[nodiscard]] const std::string& why_not() const { return why_not_; }
 
 private:
-    enum class Step : std::uint8_t { idle, searching, describing, asking_address, mapping, mapped, failed };
+    enum class Step : std::uint8_t { idle, searching, describing, asking_address, mapping, mapped, withdrawing, failed };
 
     void search(base::TimePoint now, PortMapperEffects& out);
     void on_description(const RouterReply& reply, PortMapperEffects& out);
@@ -62,6 +66,7 @@ private:
     void on_mapping(const RouterReply& reply, PortMapperEffects& out);
     void ask_address(PortMapperEffects& out);
     void ask_mapping(PortMapperEffects& out);
+    [[nodiscard]] CallRouter deletion() const;
     void next_service(std::string why, PortMapperEffects& out);
     void call(Step step, const wire::UpnpUrl& url, wire::UpnpCall what, PortMapperEffects& out);
     void fail(std::string why);
@@ -78,6 +83,7 @@ private:
     wire::Ipv4 external_{};
     std::uint16_t port_ = 0;
     std::uint32_t lifetime_ = 0;
+    std::optional<CallRouter> deletion_;  // Of the mapping that was granted last.
     std::string why_not_;
 };
 

@@ -62,6 +62,24 @@ TEST_F(UpnpMapperTest, SearchesReadsAndMaps) {
     EXPECT_NE(std::get<CallRouter>(out_.front()).action.find("#DeletePortMapping"), std::string::npos);
 }
 
+TEST_F(UpnpMapperTest, AMappingIsDeletedWhileItIsBeingRenewed) {
+    find({"/ctl"});
+    after(address_reply("5.6.7.8"));
+    after({200, ""});
+    start();
+    out_.clear();
+    mapper_.remove(out_);
+    ASSERT_EQ(out_.size(), 1U);
+    EXPECT_NE(std::get<CallRouter>(out_.front()).body.find("<NewExternalPort>7421<"), std::string::npos);
+}
+
+TEST_F(UpnpMapperTest, ThePortOfAnotherHostIsNotDeleted) {
+    find({"/ctl"});
+    after(address_reply("5.6.7.8"));
+    mapper_.withdraw();
+    EXPECT_EQ(after(error_reply(718)), CallRouter{});
+}
+
 TEST_F(UpnpMapperTest, TwoSearchesWithoutAnswerAreEnough) {
     start();
     ASSERT_EQ(mapper_.next_deadline(), at(1500ms));

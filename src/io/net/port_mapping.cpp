@@ -66,6 +66,7 @@ PortMapping::PortMapping(Runtime& runtime, std::uint16_t local_port, std::functi
 
 PortMapping::~PortMapping() {
     if (mapper_.wants_announcements()) end();
+    runtime_.cancel(giving_up_);
     runtime_.cancel(settling_);
     runtime_.cancel(timer_);
     close_socket();
@@ -78,9 +79,16 @@ void PortMapping::network_changed() {
 }
 
 void PortMapping::end() {
-    has_ended_ = true;
+    if (std::exchange(has_ended_, true)) return;
     step([this](auto& out) { mapper_.end(out); });
     mapped_.reset();
+    if (!is_ending()) return;
+    giving_up_ = runtime_.at(runtime_.now() + kEndMax, {}, [this] {
+        step([this](auto&) {
+            client_.reset();
+            has_changed_ = std::exchange(calls_, 0) > 0;
+        });
+    });
 }
 
 // Effects may cause others, which come after them.
@@ -132,6 +140,7 @@ void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEf
     ++calls_;
     client_->request(std::move(request), [this](HttpResult result) {
         --calls_;
+        has_changed_ = has_changed_ || has_ended_;
         paths::RouterReply reply;
         if (result) reply = {result->status, std::move(result->body)};
         step([&](auto& out) { mapper_.on_reply(reply, runtime_.now(), out); });

@@ -38,6 +38,8 @@ bool can_be_mapped(const base::SocketAddr& bound);
 
 class PortMapping {
 public:
+    static constexpr base::Duration kEndMax = std::chrono::milliseconds(1400);  // As long as a node takes to leave.
+
     // For the IPv4 socket of a node. `changed` is called on the loop, at the end of a turn, when the mapping comes,
     // changes or goes; it may destroy this object.
     PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
@@ -52,8 +54,10 @@ public:
     [[nodiscard]] std::string_view why_not() const { return mapper_.why_not(); }
     // Asks anew, at once, unless it has ended.
     void network_changed();
-    // Deletes the mapping, by any protocol. What takes an answer goes on for as long as this object lives, at most 3 s.
+    // Deletes the mapping, by any protocol. While that takes an answer, is_ending() is true, for kEndMax at most.
+    // `changed` is called when it no longer is.
     void end();
+    [[nodiscard]] bool is_ending() const { return has_ended_ && calls_ > 0; }
 
 private:
     template <typename Input>
@@ -86,7 +90,7 @@ private:
     std::unique_ptr<HttpClient> client_;
     int calls_ = 0;  // Under way.
     std::string call_body_;
-    TaskId timer_, settling_;
+    TaskId timer_, settling_, giving_up_;
     bool has_ended_ = false;
     bool is_settling_ = false;
     bool has_changed_ = false;

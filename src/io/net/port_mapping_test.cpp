@@ -101,6 +101,9 @@ TEST_F(PortMappingTest, UpnpMapsWhereNothingElseIsSpoken) {
         node.expect_mapped_by("upnp");
         EXPECT_TRUE(home.is_forwarded(kPort));
         node.mapping->end();
+        EXPECT_TRUE(node.mapping->is_ending());
+        EXPECT_TRUE(run_until(node.runtime, [&] { return !node.mapping->is_ending(); }));
+        EXPECT_EQ(node.changes, 2);
         EXPECT_TRUE(run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
         EXPECT_EQ(node.mapping->mapped().has_value(), false);
     });
