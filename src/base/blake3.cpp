@@ -45,8 +45,9 @@ constexpr Schedule message_schedule() {
 }
 constexpr Schedule kSchedule = message_schedule();
 
-inline void mix(Block& v, std::size_t a, std::size_t b, std::size_t c, std::size_t d, std::uint32_t x,
-                std::uint32_t y) {
+// Left to itself, g++ calls these, and the state is in memory instead of registers.
+[[gnu::always_inline]] inline void mix(Block& v, std::size_t a, std::size_t b, std::size_t c, std::size_t d,
+                                       std::uint32_t x, std::uint32_t y) {
     v[a] += v[b] + x;
     v[d] = std::rotr(v[d] ^ v[a], 16);
     v[c] += v[d];
@@ -58,7 +59,7 @@ inline void mix(Block& v, std::size_t a, std::size_t b, std::size_t c, std::size
 }
 
 template <std::size_t kRound>
-inline void round(Block& v, const Block& m) {
+[[gnu::always_inline]] inline void round(Block& v, const Block& m) {
     constexpr const auto& s = kSchedule[kRound];
     mix(v, 0, 4, 8, 12, m[s[0]], m[s[1]]);
     mix(v, 1, 5, 9, 13, m[s[2]], m[s[3]]);

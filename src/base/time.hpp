@@ -29,7 +29,8 @@ struct WallTime {
 };
 
 // The earlier of two optional deadlines; absent means never.
-inline std::optional<TimePoint> earliest(std::optional<TimePoint> a, std::optional<TimePoint> b) {
+[[gnu::always_inline]] inline std::optional<TimePoint> earliest(std::optional<TimePoint> a,
+                                                                std::optional<TimePoint> b) {
     if (!a) return b;
     if (!b) return a;
     return *a < *b ? a : b;

@@ -167,7 +167,7 @@ std::optional<base::Bytes> Directory::contest(const base::EndpointId& id, wire::
     const Tombstone* grave = table_.tombstone(id);
     if (grave == nullptr || grave->until <= now || !grave->refuses(offered) || table_.find(id) != nullptr) return {};
     const bool died = grave->cause == RemovalCause::died || grave->is_provisional;
-    if (!died && grave->proof.empty()) return {};
+    if (grave->is_hearsay || (!died && grave->proof.empty())) return {};
     if (!contests_.take(config_.contests, now)) return {};
     ++counters_.contests_made;
     if (!died) return grave->proof;

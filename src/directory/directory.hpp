@@ -52,8 +52,8 @@
 //     would refresh its digest. Nobody goes stale for want of these words.
 // 22. A node that had no neighbour during a mass failure has missed more deaths than rules 10 and 12 let it learn in
 //     time. So it asks its sync peers for the members that are *lost*: once linked, and cut off for long. A peer
-//     that has buried one answers with a *notice*, an accusation of its own that is not confirmed. The member then goes
-//     stale at once. A notice is not passed on, and does nothing to a member that is not lost.
+//     that has buried one answers with a *notice*, an accusation without a signature. The member then goes stale at
+//     once. A notice does nothing to a member that is not lost or was not asked for, and makes this node tell nobody.
 //
 // Bounds are in Config; each has a counter. `from` is the neighbour that handed a statement on. The key, the Rng and
 // the ledger outlive the directory. Nothing here allocates a timer: call on_deadline at next_deadline.
@@ -144,7 +144,7 @@ public:
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
     // Rule 22: whom to ask for; the answer about one that was buried here; and what such an answer does.
     [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return probes_.lost(); }
-    std::optional<base::Bytes> notice(const base::EndpointId& id, base::TimePoint now);
+    [[nodiscard]] std::optional<base::Bytes> notice(const base::EndpointId& id, base::TimePoint now) const;
     void on_notice(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
     // Rule 18: whether a peer is given the entry.
     [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
@@ -263,7 +263,6 @@ private:
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
-    base::TokenBucket notices_;
     base::TokenBucket echoes_;  // Words under our key that count lower than ours, read all the same.
     std::deque<Death> deaths_;
     Counters counters_;

@@ -101,8 +101,7 @@ struct Config {
     base::Duration forward_interval = std::chrono::milliseconds(50);
     RateLimit digests_per_signer{10, 20};
     RateLimit accusations_per_signer{8, 64};
-    RateLimit contests{8, 32};    // Statements against zombies offered by sync peers.
-    RateLimit notices{32, 1024};  // Rule 22 of directory.hpp. The burst is half of 2,000 members, and 25 ms of signing.
+    RateLimit contests{8, 32};  // Statements against zombies offered by sync peers.
 };
 
 // Members up to which a mesh counts as small: a word of each to each, every ten seconds, costs next to nothing.

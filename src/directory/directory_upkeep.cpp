@@ -127,18 +127,25 @@ bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
     return !entry.cut_off_at || now < entry.heard_at + (entry.was_linked ? patience() : patience_for_gains());
 }
 
-std::optional<base::Bytes> Directory::notice(const base::EndpointId& id, base::TimePoint now) {
+std::optional<base::Bytes> Directory::notice(const base::EndpointId& id, base::TimePoint now) const {
     const Tombstone* grave = table_.tombstone(id);
     if (grave == nullptr || grave->until <= now || table_.find(id) != nullptr) return {};
-    if (grave->cause == RemovalCause::displaced) return {};  // That says nothing of the member.
-    if (!notices_.take(config_.notices, now)) return {};
-    return accusation(id, grave->sequence, wire::AccusationPhase::suspected, wire::AccusationReason::silent, {});
+    if (grave->cause == RemovalCause::displaced || grave->is_hearsay) return {};  // This node knows nothing of it.
+    return wire::without_signature(self_, {wire::kDigestVersion,
+                                           config_.mesh,
+                                           id,
+                                           grave->sequence,
+                                           wire::AccusationPhase::suspected,
+                                           wire::AccusationReason::silent,
+                                           {}});
 }
 
 void Directory::on_notice(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out) {
     const Entry* entry = table_.find(id);
     if (entry == nullptr || sequence < entry->digest().sequence || vouches_for(*entry, now)) return;
-    if (std::ranges::binary_search(lost(), id)) remove(id, RemovalCause::stale, {}, now, out);
+    if (!std::ranges::binary_search(lost(), id)) return;
+    remove(id, RemovalCause::stale, {}, now, out);
+    if (Tombstone* grave = table_.tombstone(id)) grave->is_hearsay = true;
 }
 
 base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) const {

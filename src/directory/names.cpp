@@ -20,10 +20,17 @@ std::size_t common_digits(const base::EndpointId& a, const base::EndpointId& b) 
 
 }  // namespace
 
+void Names::insert(const std::string& type, const base::EndpointId& id) {
+    std::vector<base::EndpointId>& ids = by_type_[type];
+    const auto at = std::ranges::lower_bound(ids, id);
+    if (at == ids.end() || *at != id) ids.insert(at, id);
+}
+
 void Names::erase(const std::string& type, const base::EndpointId& id) {
     const auto ids = by_type_.find(type);
     if (ids == by_type_.end()) return;
-    ids->second.erase(id);
+    const auto at = std::ranges::lower_bound(ids->second, id);
+    if (at != ids->second.end() && *at == id) ids->second.erase(at);
     if (ids->second.empty()) by_type_.erase(ids);
 }
 
@@ -31,7 +38,7 @@ void Names::erase(const std::string& type, const base::EndpointId& id) {
 std::string Names::name_of(std::string_view mesh, const std::string& type, const base::EndpointId& id) const {
     std::size_t digits = wire::kNameDigits;
     if (const auto ids = by_type_.find(type); ids != by_type_.end()) {
-        const auto at = ids->second.lower_bound(id);
+        const auto at = std::ranges::lower_bound(ids->second, id);
         if (at != ids->second.begin()) digits = std::max(digits, common_digits(*std::prev(at), id) + 1);
         const auto after = at != ids->second.end() && *at == id ? std::next(at) : at;
         if (after != ids->second.end()) digits = std::max(digits, common_digits(*after, id) + 1);
@@ -43,7 +50,7 @@ std::vector<base::EndpointId> Names::matching(std::string_view type, std::string
     std::vector<base::EndpointId> result;
     const auto ids = by_type_.find(type);
     if (ids == by_type_.end()) return result;
-    for (auto at = ids->second.lower_bound(first_with(digits)); at != ids->second.end(); ++at) {
+    for (auto at = std::ranges::lower_bound(ids->second, first_with(digits)); at != ids->second.end(); ++at) {
         if (result.size() >= limit || !wire::begins_with(*at, digits)) break;
         result.push_back(*at);
     }
@@ -53,7 +60,7 @@ std::vector<base::EndpointId> Names::matching(std::string_view type, std::string
 std::vector<base::EndpointId> Names::of_type(std::string_view type) const {
     const auto ids = by_type_.find(type);
     if (ids == by_type_.end()) return {};
-    return {ids->second.begin(), ids->second.end()};
+    return ids->second;
 }
 
 base::EndpointId first_with(std::string_view digits) {

@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -31,7 +30,7 @@ using Resolution = std::variant<NoSuchName, AmbiguousName, base::EndpointId>;
 // The ids of one mesh by type.
 class Names {
 public:
-    void insert(const std::string& type, const base::EndpointId& id) { by_type_[type].insert(id); }
+    void insert(const std::string& type, const base::EndpointId& id);
     void erase(const std::string& type, const base::EndpointId& id);
 
     [[nodiscard]] std::string name_of(std::string_view mesh, const std::string& type, const base::EndpointId& id) const;
@@ -41,7 +40,8 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> of_type(std::string_view type) const;
 
 private:
-    std::map<std::string, std::set<base::EndpointId>, std::less<>> by_type_;
+    // In order. A set would take 2.5 times the memory, and a search in it misses the processor's cache at each step.
+    std::map<std::string, std::vector<base::EndpointId>, std::less<>> by_type_;
 };
 
 // The smallest id that begins with `digits`.

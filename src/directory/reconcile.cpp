@@ -62,7 +62,7 @@ std::optional<Refusal> refusal_in(const Effects& effects, std::size_t first) {
     return std::nullopt;
 }
 
-// Its signature need not be verified: the session proves who says it, and it goes no further.
+// It has no signature: the session proves who says it.
 bool is_notice(const wire::Glance& seen, const base::EndpointId& peer) {
     return seen.accused && seen.signer == peer && seen.phase == wire::AccusationPhase::suspected;
 }
@@ -82,7 +82,8 @@ SyncSession::SyncSession(Directory& directory, const base::EndpointId& peer, tel
 
 wire::SyncTurn SyncSession::start(Question question) {
     if (question == Question::about_us) wanted_.push_back(directory_.self());
-    std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(wanted_));
+    std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(lost_));
+    wanted_.insert(wanted_.end(), lost_.begin(), lost_.end());
     pending_.push_back(OpenRange{kSmallest, std::nullopt});
     return compose();
 }
@@ -97,9 +98,14 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
         broadcast_proofs(out);
         return SyncStep{std::nullopt, true};
     }
+    // An older release wants nobody but itself in its first turn, and would take a notice for a forgery.
+    if (tally_.turns == 1 && !turn.wanted.empty() && turn.wanted.back() != peer_) notices_left_ = kLostAskedMax;
     for (const base::EndpointId& id : turn.wanted) {
         owe(id, now);
-        if (auto notice = directory_.notice(id, now)) notices_.push_back(*std::move(notice));
+        auto notice = notices_left_ > 0 ? directory_.notice(id, now) : std::nullopt;
+        if (!notice) continue;
+        --notices_left_;
+        notices_.push_back(*std::move(notice));
     }
     if (const auto status = take_ranges(turn, now); !status) return tl::unexpected(status.error());
     peer_has_more_ = says_more(turn);
@@ -114,7 +120,8 @@ base::Status SyncSession::take_statements(const wire::SyncTurn& turn, base::Time
         ++tally_.statements_received;
         const auto seen = wire::glance(envelope);
         if (seen && is_notice(*seen, peer_)) {
-            directory_.on_notice(*seen->accused, seen->sequence, now, out);
+            if (std::ranges::binary_search(lost_, *seen->accused))
+                directory_.on_notice(*seen->accused, seen->sequence, now, out);
             continue;
         }
         const std::size_t before = out.size();

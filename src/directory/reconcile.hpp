@@ -112,6 +112,8 @@ private:
     std::set<base::EndpointId> ever_owed_;  // Each at most once per session.
     std::deque<base::Bytes> proofs_;        // Answers to contested entries.
     std::deque<base::Bytes> notices_;       // Answers about wanted ids that are buried here.
+    std::vector<base::EndpointId> lost_;    // That this side has asked for, in order.
+    std::size_t notices_left_ = 0;          // That the peer may get.
     bool peer_has_more_ = false;
     bool over_ = false;
     SyncTally tally_;

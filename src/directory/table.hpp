@@ -63,6 +63,7 @@ struct Tombstone {
     base::TimePoint buried_at{};
     // No neighbour has testified to its death, and it does not refresh its digest. So the same digest brings it back.
     bool is_provisional = false;
+    bool is_hearsay = false;  // By a notice (rule 22 of directory.hpp).
     telemetry::Life life{};
 
     [[nodiscard]] bool refuses(wire::Sequence offered) const {

@@ -115,6 +115,53 @@ TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
     EXPECT_NE(node.directory.find(id(3)), nullptr) << "if the peer lied, the same digest brings it back";
 }
 
+struct ChainThatHasLost : Chain {
+    ChainThatHasLost() {
+        hear(linked_digest(1, 2, {0}), at(10s));
+        live_until(at(15s));
+    }
+    // What member 4 says in one turn. Returns whether this node has anything to answer.
+    bool is_told(SyncSession& session, std::vector<Bytes> statements) {
+        wire::SyncTurn turn;
+        turn.statements = std::move(statements);
+        base::Result<SyncStep> step;
+        run([&] { step = session.on_turn(turn, at(15s), out); });
+        return step.value().reply || !pick<BroadcastStatement>(out).empty();
+    }
+    const Bytes notice = wire::without_signature(id(4), {wire::kDigestVersion,
+                                                         config().mesh,
+                                                         id(3),
+                                                         wire::Sequence{1},
+                                                         wire::AccusationPhase::suspected,
+                                                         wire::AccusationReason::silent,
+                                                         {}});
+};
+
+TEST(Upkeep, ANoticeThatWasNotAskedForDoesNothing) {
+    ChainThatHasLost node;
+    SyncSession session(node.directory, id(4), node.ledger);
+    EXPECT_FALSE(node.is_told(session, {node.notice}));
+    EXPECT_NE(node.directory.find(id(3)), nullptr);
+}
+
+TEST(Upkeep, AFalseNoticeMakesItsVictimAccuseNobody) {
+    ChainThatHasLost node;
+    SyncSession session(node.directory, id(4), node.ledger);
+    static_cast<void>(session.start());
+    EXPECT_FALSE(node.is_told(session, {node.notice, linked_digest(3, 0, {2})}));
+    EXPECT_EQ(node.directory.find(id(3)), nullptr);
+    EXPECT_EQ(node.directory.notice(id(3), at(15s)), std::nullopt);
+}
+
+TEST(Upkeep, ANoticeCannotBePassedOnAsAnAccusation) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(45s));
+    const auto notice = node.directory.notice(id(3), at(45s));
+    ASSERT_TRUE(notice);
+    EXPECT_FALSE(wire::open_statement(*notice));
+}
+
 TEST(Upkeep, ManyWhoAreCutOffTogetherAreLostWithoutAWait) {
     Chain node;
     constexpr std::uint32_t kFirst = 10, kLast = kFirst + kProbesMax;

@@ -239,7 +239,7 @@ void Host::announce() {
 
 // Where somebody says where this node is, nobody else is asked.
 void Host::map_port() {
-    if (port_mapping_ || !is_seen_behind_nat(*stack_) || !advertise_.empty()) return;
+    if (port_mapping_ || is_leaving_ || !is_seen_behind_nat(*stack_) || !advertise_.empty()) return;
     for (const Socket& socket : sockets_) {
         if (!can_be_mapped(socket.udp->bound())) continue;
         port_mapping_ = std::make_unique<PortMapping>(runtime_, socket.udp->bound().port, [this] { announce(); });
@@ -266,6 +266,7 @@ void Host::touch() {
 }
 
 void Host::leave() {
+    is_leaving_ = true;
     if (port_mapping_) port_mapping_->end();
     stack_->leave(now());
     touch();
@@ -344,15 +345,17 @@ std::optional<stack::Event> Host::next_event() {
 // A listener may cause another event by each that it hears, so a round is bounded, too.
 bool Host::report_events() {
     std::size_t reported = 0;
+    bool has_directory_changed = false;
     while (reported < kRoundEventsMax) {
         auto event = next_event();
         if (!event) break;
         ++reported;
         judge_leaks(health_, *event, now());
-        if (std::holds_alternative<stack::DirectoryChanged>(*event)) relays_->refresh();
+        has_directory_changed |= std::holds_alternative<stack::DirectoryChanged>(*event);
         note_flow(*this, *event);
         listener_.on_event(*event);
     }
+    if (has_directory_changed) relays_->refresh();
     return report_health() || reported > 0;
 }
 

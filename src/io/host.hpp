@@ -184,7 +184,8 @@ private:
     PacketFaultCounters fault_counters_;
     std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
     std::unique_ptr<PortMapping> port_mapping_;
-    bool owes_left_ = false;
+    bool is_leaving_ = false;
+    bool owes_left_ = false;  // The stack has said Left, and the listener has not heard it.
     std::unique_ptr<InterfaceWatch> interfaces_;
     base::TimePoint load_due_{};
     std::optional<TaskId> turn_task_;

@@ -80,6 +80,7 @@ void UpnpMapper::on_mapping(const RouterReply& reply, PortMapperEffects& out) {
         return;
     }
     const unsigned error = wire::decode_upnp_error(reply.body).value_or(0);
+    if (error == wire::kUpnpConflict) deletion_.reset();  // The router has restarted, and given our port to another.
     if (error == wire::kUpnpPermanentOnly && lifetime_ != 0) {
         lifetime_ = 0;
         ask_mapping(out);
@@ -109,8 +110,9 @@ CallRouter UpnpMapper::deletion() const {
 }
 
 void UpnpMapper::remove(PortMapperEffects& out) {
+    if (!deletion_) return withdraw();
     step_ = Step::idle;
-    if (deletion_) out.emplace_back(*std::exchange(deletion_, std::nullopt));
+    out.emplace_back(*std::exchange(deletion_, std::nullopt));
 }
 
 void UpnpMapper::withdraw() {

@@ -58,7 +58,16 @@ public:
     [[nodiscard]] const std::string& why_not() const { return why_not_; }
 
 private:
-    enum class Step : std::uint8_t { idle, searching, describing, asking_address, mapping, mapped, withdrawing, failed };
+    enum class Step : std::uint8_t {
+        idle,
+        searching,
+        describing,
+        asking_address,
+        mapping,
+        mapped,
+        withdrawing,
+        failed
+    };
 
     void search(base::TimePoint now, PortMapperEffects& out);
     void on_description(const RouterReply& reply, PortMapperEffects& out);

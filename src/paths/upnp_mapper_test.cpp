@@ -80,6 +80,20 @@ TEST_F(UpnpMapperTest, ThePortOfAnotherHostIsNotDeleted) {
     EXPECT_EQ(after(error_reply(718)), CallRouter{});
 }
 
+TEST_F(UpnpMapperTest, APortThatWasLostToAnotherHostIsNotDeleted) {
+    for (const RouterReply& reply : {RouterReply{200, ""}, error_reply(718)}) {
+        find({"/ctl"});
+        after(address_reply("5.6.7.8"));
+        after(reply);
+    }
+    out_.clear();
+    mapper_.remove(out_);
+    EXPECT_TRUE(out_.empty());
+    const CallRouter deletion = after({200, ""});
+    EXPECT_NE(deletion.action.find("#DeletePortMapping"), std::string::npos);
+    EXPECT_EQ(deletion.body.find("<NewExternalPort>7421<"), std::string::npos);
+}
+
 TEST_F(UpnpMapperTest, TwoSearchesWithoutAnswerAreEnough) {
     start();
     ASSERT_EQ(mapper_.next_deadline(), at(1500ms));

@@ -41,6 +41,7 @@ base::Admitted CidTable::add(CidOwner& owner, const Cid& cid, ConnectionRef conn
 }
 
 void CidTable::remove(CidOwner& owner, const Cid& cid) {
+    forget(cid);
     remove_entry(cids_, owner.cids, cid);
 }
 
@@ -53,15 +54,27 @@ void CidTable::remove_token(CidOwner& owner, const ResetToken& digest) {
 }
 
 void CidTable::remove_all(CidOwner& owner) {
-    for (const Cid& cid : owner.cids)
+    for (const Cid& cid : owner.cids) {
+        forget(cid);
         cids_.erase(cid);
+    }
     for (const ResetToken& digest : owner.tokens)
         tokens_.erase(digest);
     owner = CidOwner{};
 }
 
 std::optional<ConnectionRef> CidTable::find(const Cid& cid) const {
-    return find_entry(cids_, cid);
+    const std::uint64_t word = base::first_word(cid.bytes);
+    if (cid.length != sizeof word) return find_entry(cids_, cid);
+    Recent& recent = recent_[word % recent_.size()];
+    if (recent.word == word && recent.connection != ConnectionRef{}) return recent.connection;
+    const auto found = find_entry(cids_, cid);
+    if (found) recent = {word, *found};
+    return found;
+}
+
+void CidTable::forget(const Cid& cid) {
+    recent_[base::first_word(cid.bytes) % recent_.size()] = {};
 }
 
 std::optional<ConnectionRef> CidTable::find_token(const ResetToken& digest) const {

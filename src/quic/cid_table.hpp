@@ -4,6 +4,8 @@
 //
 // Rules
 // - Ordered maps, not hash tables: clients choose the first connection id, and must not be able to choose collisions.
+// - In front of them stand the ids that were found last: of the five that a connection has, one is in use, and each step
+//   of a search misses the processor's cache.
 // - Bounded by the connections: each holds at most kCidsPerConnection entries of each kind.
 
 #include <array>
@@ -61,6 +63,13 @@ public:
     [[nodiscard]] bool has_tokens() const { return !tokens_.empty(); }
 
 private:
+    struct Recent {
+        std::uint64_t word = 0;  // All of an id of eight bytes.
+        ConnectionRef connection{};  // Zero: none.
+    };
+    void forget(const Cid& cid);
+
+    mutable std::array<Recent, 32> recent_{};  // By the id's last bits.
     std::map<Cid, ConnectionRef> cids_;
     std::map<ResetToken, ConnectionRef> tokens_;
 };

@@ -35,6 +35,7 @@ ngtcp2_tstamp Connection::stamp(base::TimePoint now) {
 
 void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     if (ending_) return;
+    if (is_echo(packet.payload)) return receive_echo(packet, now);
     const bool is_tried =
         std::find(also_.begin(), also_.end(), packet.remote) != also_.end() || is_way_of_peer(packet.remote);
     if (origin_ == Origin::outgoing && winner_known_ && !steering_ && packet.remote != remote_ && !is_tried) {
@@ -49,7 +50,11 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     const ngtcp2_path path = true_path ? native.view() : *ngtcp2_conn_get_path(conn_);
     const ngtcp2_pkt_info info{static_cast<std::uint8_t>(packet.ecn)};
     static_cast<void>(take_authenticated());
-    const std::uint64_t in_flight = bytes_in_flight();
+    ngtcp2_conn_info before{};
+    ngtcp2_conn_get_conn_info(conn_, &before);
+    const bool is_plain = established_ && !tls_ && !traversal_ && (steering_ || packet.remote == remote_);
+    bool may_wait = false;
+    got_data_ = false;
     ExtensionNews news;
     std::optional<Translation> translation;
     if (has_extensions_) translation.emplace(news);
@@ -63,14 +68,25 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         follow_to_direct_path(packet.remote);
         answered_ = true;
         last_received_ = now;
-        const std::uint64_t left = bytes_in_flight();
-        if (left == 0 || left < in_flight) acknowledged_at_ = now;
+        ngtcp2_conn_info after{};
+        ngtcp2_conn_get_conn_info(conn_, &after);
+        const bool has_acknowledged = after.bytes_in_flight < before.bytes_in_flight;
+        if (after.bytes_in_flight == 0 || has_acknowledged) acknowledged_at_ = now;
+        // A congestion window that shrinks tells of a loss, which is to be repaired at once.
+        may_wait = is_plain && after.cwnd >= before.cwnd && (got_data_ || (ack_due_ && has_acknowledged));
         if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
         if (!also_.empty()) settle_on(packet.remote);
     }
     streams_.release_held_back();
+    acknowledge(packet, may_wait, now);
     if (rv != 0) fail(rv, now);
     if (established_ && tls_ && !ending_) finish_tls(now);
+}
+
+void Connection::acknowledge(const ReceivedPacket& packet, bool may_wait, base::TimePoint now) {
+    ack_bytes_ += packet.payload.size();
+    if (!may_wait || ack_bytes_ >= kAckWaitBytesMax || has_data()) return stir();
+    if (!ack_due_) ack_due_ = now + kAckWait;
 }
 
 void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint now) {
@@ -87,9 +103,10 @@ void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint 
 void Connection::expire(base::TimePoint now) {
     if (ending_) return;
     const bool is_timer = expiry_ > last_stamp_;  // A PING that was asked for leaves an expiry at its own time.
+    stir();
     const int rv = ngtcp2_conn_handle_expiry(conn_, stamp(now));
     if (rv != 0) return fail(rv, now);
-    if (!is_timer || !is_unanswered(now)) return;
+    if (!misses_echo(now) && (!is_timer || !is_unanswered(now))) return;
     if (!quiet_at_ || last_received_ > *quiet_at_) {
         quiet_at_ = now;
         is_elsewhere_ = false;
@@ -99,7 +116,11 @@ void Connection::expire(base::TimePoint now) {
 
 bool Connection::is_unanswered(base::TimePoint now) const {
     if (!established_ || !waiting_since_ || last_received_ > *waiting_since_) return false;
-    return now - *waiting_since_ >= base::Duration(static_cast<base::Duration::rep>(ngtcp2_conn_get_pto(conn_)));
+    return now - *waiting_since_ >= probe_timeout();
+}
+
+base::Duration Connection::probe_timeout() const {
+    return base::Duration(static_cast<base::Duration::rep>(ngtcp2_conn_get_pto(conn_)));
 }
 
 void Connection::try_also(const std::vector<base::SocketAddr>& addresses) {
@@ -217,8 +238,7 @@ int Connection::on_handshake_completed() {
     ++shared_.counters.handshakes_completed;
     secret_ = tls_->export_secret();
     has_extensions_ = tls_->has_extensions();
-    if (shared_.config.keep_alive > base::Duration::zero())
-        ngtcp2_conn_set_keep_alive_timeout(conn_, to_native(shared_.config.keep_alive));
+    set_keep_alive();
     settle_early_data();
     if (!announced_) announce();
     return 0;
@@ -246,7 +266,7 @@ void Connection::end(CloseReason reason) {
 }
 
 base::Duration Connection::linger_time() const {
-    return 3 * base::Duration(static_cast<base::Duration::rep>(ngtcp2_conn_get_pto(conn_)));
+    return 3 * probe_timeout();
 }
 
 void Connection::end_with_packet(CloseReason reason, const ngtcp2_ccerr& error, base::TimePoint now) {
@@ -259,7 +279,7 @@ void Connection::end_with_packet(CloseReason reason, const ngtcp2_ccerr& error, 
     end(std::move(reason));
     if (bytes > 0) {
         ending_->packets.emplace_back(room.begin(), room.begin() + bytes);
-        ending_->destination = destination(path.path, info.ecn);
+        fill_destination(ending_->destination, path.path, info.ecn);
         limit_amplification(ending_->destination, static_cast<std::size_t>(bytes), now);
         ending_->linger = linger_time();
     }
@@ -336,7 +356,7 @@ ConnectionStats Connection::stats() const {
     if (origin_ == Origin::incoming)
         out.local = established_ ? from_native(ngtcp2_conn_get_path(conn_)->local) : local_;
     out.created = created_;
-    out.last_received = last_received_;
+    out.last_received = last_heard();
     ngtcp2_conn_info info{};
     ngtcp2_conn_get_conn_info(conn_, &info);
     out.smoothed_rtt = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));

@@ -15,10 +15,15 @@
 //   that it has for good, whichever its packets take.
 // - The TLS session is released when the handshake is complete, with Config::zero_rtt as soon as the tickets have come
 //   (or did not within kTicketWait): an idle connection costs ngtcp2's state alone.
+// - The acknowledgement of a little data in the midst of a stream waits for kAckWait, so that it can leave with other
+//   data, or cover more (RFC 9000 section 13.2.1). ngtcp2 would wait for an eighth of the round trip, in which nothing
+//   comes, and half of all packets of gossip would be acknowledgements. It waits by not being asked to write: only a
+//   connection that is *stirred* is.
 // - Early data (connection_early.cpp): streams that were opened in a dial keep their refs whatever becomes of it. If
 //   the server rejects it, or the dial starts again with other candidates, they are opened once more in the same order,
 //   which gives them the same ids, and everything written is sent from the start.
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +37,7 @@
 #include "quic/address.hpp"
 #include "quic/deadlines.hpp"
 #include "quic/dial.hpp"
+#include "quic/echoes.hpp"
 #include "quic/packet_batch.hpp"
 #include "quic/peer_heap.hpp"
 #include "quic/shared.hpp"
@@ -53,6 +59,10 @@ inline constexpr std::size_t kReasonBytesMax = 256;
 inline constexpr base::Duration kDeafAfter = base::Duration(std::chrono::seconds(3));
 inline constexpr base::Duration kDeafAtClose = base::Duration(std::chrono::seconds(1));  // CloseReason::was_deaf.
 inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));     // Some five probe timeouts.
+// Well below the 25 ms that we promise (max_ack_delay), since timers are late at times.
+inline constexpr base::Duration kAckWait = base::Duration(std::chrono::milliseconds(10));
+// Less than a full packet: the smallest congestion window holds two, so the peer never waits for what waits here.
+inline constexpr std::size_t kAckWaitBytesMax = 1200;
 // A datagram with an Initial packet is at least this long (RFC 9000 section 14.1).
 inline constexpr std::size_t kInitialBytesMin = 1200;
 // A client that hears from the server this long after the handshake without having got a ticket expects none.
@@ -134,7 +144,10 @@ public:
     [[nodiscard]] std::size_t peer_heap_bytes() const { return heap_.bytes(); }
     // Gives the peer the whole window, of which an unproven one has a part.
     void open_window();
-    void ping() { ping_wanted_ = true; }
+    void ping() { ping_wanted_ = is_stirred_ = true; }
+    void probe(base::TimePoint now);
+    // ngtcp2 may have something to send that must not wait.
+    void stir() { is_stirred_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
     // True: the dial has ended, to start again with the new ones among them.
     bool add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now);
@@ -161,7 +174,7 @@ public:
     [[nodiscard]] Ending& ending() { return *ending_; }
     [[nodiscard]] const Dialing& dialing() const { return *dialing_; }
     [[nodiscard]] ConnectionStats stats() const;
-    [[nodiscard]] base::TimePoint last_received() const { return last_received_; }
+    [[nodiscard]] base::TimePoint last_heard() const { return std::max(last_received_, echoed_at_); }
     [[nodiscard]] base::TimePoint last_answered() const { return last_answered_; }
     [[nodiscard]] const base::EndpointId& peer() const { return peer_; }
     [[nodiscard]] const std::optional<ExportedSecret>& exported_secret() const { return secret_; }
@@ -214,6 +227,17 @@ private:
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
 
+    [[nodiscard]] base::Duration probe_timeout() const;
+    void acknowledge(const ReceivedPacket& packet, bool may_wait, base::TimePoint now);
+
+    // Probes.
+    Echoes* echoes();  // Null until the handshake is complete.
+    void receive_echo(const ReceivedPacket& packet, base::TimePoint now);
+    void write_echoes(PacketBatch& batch, base::TimePoint now);
+    // Sends a PING in place of an echo that is overdue. True: nothing else has come either.
+    bool misses_echo(base::TimePoint now);
+    void set_keep_alive();
+
     // NAT traversal with iroh endpoints.
     [[nodiscard]] bool is_relayed(const base::SocketAddr& address) const;
     [[nodiscard]] std::optional<OfferedExtensions> extensions() const;
@@ -250,7 +274,8 @@ private:
     bool skip_stream(Stream& stream, ngtcp2_ssize rv);
     [[nodiscard]] bool early_data_must_wait() const;
     [[nodiscard]] ngtcp2_ssize fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const;
-    [[nodiscard]] Destination destination(const ngtcp2_path& path, std::uint8_t ecn) const;
+    // In place, since a Destination is large and each packet needs one.
+    void fill_destination(Destination& to, const ngtcp2_path& path, std::uint8_t ecn) const;
     // Takes those addresses out that have not answered, and must not get so many bytes more.
     void limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now);
     [[nodiscard]] std::uint64_t first_window() const;
@@ -279,6 +304,10 @@ private:
     bool answered_ = false;      // Something from the peer has authenticated.
     bool winner_known_ = false;  // Outgoing: remote_ is the address that answered, for good.
     bool ping_wanted_ = false;
+    bool is_stirred_ = true;
+    bool got_data_ = false;  // The packet that is being read has brought bytes of a stream.
+    bool echo_wanted_ = false;
+    bool is_rtt_stale_ = false;
     bool is_elsewhere_ = false;  // Steered to another address since the peer was quiet.
     bool has_moved_ = false;
     bool reset_seen_ = false;
@@ -296,7 +325,14 @@ private:
     ngtcp2_tstamp ahead_ = 0;  // Of the real time, as ngtcp2 sees it (jump_to_probe).
     ngtcp2_tstamp expiry_ = UINT64_MAX;
     base::TimePoint created_;
-    base::TimePoint last_received_;
+    Armed ack_due_;
+    std::size_t ack_bytes_ = 0;  // Of the packets that wait for it.
+    std::optional<Echoes> echoes_;
+    Armed echo_due_;  // The answer to our question.
+    base::TimePoint echo_sent_;
+    base::Duration echo_rtt_{};  // QUIC's, when the question was sent.
+    base::TimePoint echoed_at_;
+    base::TimePoint last_received_;  // By QUIC.
     base::TimePoint last_answered_;
     base::TimePoint acknowledged_at_;          // Or nothing waited for that.
     std::optional<base::TimePoint> quiet_at_;  // When the peer was first said to be so.

@@ -88,6 +88,7 @@ void Connection::consume(StreamRef ref, std::size_t bytes) {
     if (ending_ || stream == nullptr) return;
     const std::uint64_t credit = std::min<std::uint64_t>(bytes, stream->unconsumed);
     stream->unconsumed -= credit;
+    if (!ack_due_ || credit >= kAckWaitBytesMax || stream->closed) stir();
     ngtcp2_conn_extend_max_offset(conn_, credit);
     if (!stream->closed) {
         // Cannot fail but for a stream that is gone.
@@ -116,6 +117,8 @@ int Connection::on_stream_data(StreamRef ref, base::ByteView data, bool fin) {
     Stream* stream = streams_.find(ref);
     if (stream == nullptr) return NGTCP2_ERR_CALLBACK_FAILURE;
     stream->unconsumed += data.size();
+    got_data_ = true;
+    if (fin) stir();  // The peer may wait to hear that its stream has arrived.
     shared_.events.push_data(ref_, ref, data, fin);
     return 0;
 }

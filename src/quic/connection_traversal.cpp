@@ -105,7 +105,8 @@ Connection::Written Connection::write_frames(PacketBatch& batch, base::ByteView 
         ngtcp2_conn_writev_datagram(conn_, &path.path, &info, room.data(), room.size(), &accepted,
                                     NGTCP2_WRITE_DATAGRAM_FLAG_NONE, 0, &vector, 1, ts);
     if (bytes <= 0) return bytes == 0 ? Written::not_now : Written::never;
-    Destination where = destination(path.path, info.ecn);
+    Destination where;
+    fill_destination(where, path.path, info.ecn);
     if (accepted != 0) {
         where.count = 0;
         for (const base::SocketAddr& address : to)

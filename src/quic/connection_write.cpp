@@ -25,8 +25,9 @@ constexpr base::Duration kSilenceMax =
 
 }  // namespace
 
-Destination Connection::destination(const ngtcp2_path& path, std::uint8_t ecn) const {
-    Destination out;
+void Connection::fill_destination(Destination& out, const ngtcp2_path& path, std::uint8_t ecn) const {
+    out.count = 0;
+    out.local = {};
     out.ecn = static_cast<Ecn>(ecn & NGTCP2_ECN_MASK);
     if (steering_) {
         out.local = steering_->local;
@@ -44,7 +45,6 @@ Destination Connection::destination(const ngtcp2_path& path, std::uint8_t ecn) c
         for (const base::SocketAddr& candidate : dialing_->candidates.left())
             out.add(candidate);
     }
-    return out;
 }
 
 // ngtcp2 counts what a client sent from any address, and knows nothing of a dial's candidates.
@@ -69,6 +69,10 @@ void Connection::limit_amplification(Destination& to, std::size_t bytes, base::T
 
 void Connection::write(PacketBatch& batch, base::TimePoint now) {
     if (ending_) return;
+    write_echoes(batch, now);
+    if (!std::exchange(is_stirred_, false)) return;
+    ack_due_.reset();
+    ack_bytes_ = 0;
     bool ping = std::exchange(ping_wanted_, false) && established_;
     if (is_found_again(now)) {
         ping = true;
@@ -92,11 +96,7 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
         ngtcp2_conn_update_pkt_tx_time(conn_, ts);
         if (more && ngtcp2_conn_get_expiry(conn_) > ts) break;
     }
-    if (ping) {
-        const base::Duration keep_alive = shared_.config.keep_alive;
-        ngtcp2_conn_set_keep_alive_timeout(conn_,
-                                           keep_alive > base::Duration::zero() ? to_native(keep_alive) : UINT64_MAX);
-    }
+    if (ping) set_keep_alive();
     pacing_ = more;
     if (more || ping) expiry_ = ngtcp2_conn_get_expiry(conn_);
     end_if_stuck(now);
@@ -159,8 +159,8 @@ void Connection::end_if_stuck(base::TimePoint now) {
 bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also) {
     const std::size_t quantum = ngtcp2_conn_get_send_quantum(conn_);
     std::size_t written = 0;
+    Destination to;
     while (written < quantum) {
-        Destination to;
         std::span<std::uint8_t> room = batch.room();
         if (steering_) room = room.first(std::min(room.size(), steering_->packet_max));
         const ngtcp2_ssize bytes = write_packet(room, ts, to);
@@ -196,7 +196,7 @@ ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstam
         }
         if (rv == NGTCP2_ERR_WRITE_MORE || (stream != nullptr && skip_stream(*stream, rv))) continue;
         if (rv > 0) {
-            to = destination(path.path, info.ecn);
+            fill_destination(to, path.path, info.ecn);
             rv = fill_up_initial(room, static_cast<std::size_t>(rv));
         }
         return rv;
@@ -245,8 +245,8 @@ ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8
         return ngtcp2_conn_writev_stream(conn_, path, info, room.data(), room.size(), nullptr,
                                          NGTCP2_WRITE_STREAM_FLAG_NONE, -1, nullptr, 0, ts);
     }
-    std::array<ngtcp2_vec, kVectorsPerWrite> vectors{};
-    const std::size_t count = stream->out.unsent(vectors);
+    std::array<ngtcp2_vec, kVectorsPerWrite> vectors;
+    const std::size_t count = stream->out.unsent(vectors, room.size());
     std::size_t offered = 0;
     for (std::size_t i = 0; i < count; ++i)
         offered += vectors[i].len;
@@ -278,6 +278,7 @@ bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
 Armed Connection::deadline(base::TimePoint now) const {
     if (ending_) return std::nullopt;
     Armed due = traversal_ ? traversal_->next_deadline() : std::nullopt;
+    due = base::earliest(due, base::earliest(ack_due_, echo_due_));
     if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_ - std::min(expiry_, ahead_))));
     if (!due || *due > now) return due;
     return now + (pacing_ ? kPacingGuard : kSpinGuard);

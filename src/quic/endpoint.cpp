@@ -91,7 +91,7 @@ void Endpoint::stop_sending(ConnectionRef connection, StreamRef stream, std::uin
 }
 
 void Endpoint::consume(ConnectionRef connection, StreamRef stream, std::size_t bytes) {
-    if (Connection* found = impl_->touch(connection)) found->consume(stream, bytes);
+    if (Connection* found = impl_->visit(connection)) found->consume(stream, bytes);
 }
 
 base::Status Endpoint::send_datagram(ConnectionRef connection, base::ByteView data) {
@@ -102,6 +102,10 @@ base::Status Endpoint::send_datagram(ConnectionRef connection, base::ByteView da
 
 void Endpoint::ping(ConnectionRef connection) {
     if (Connection* found = impl_->touch(connection)) found->ping();
+}
+
+void Endpoint::probe(ConnectionRef connection, base::TimePoint now) {
+    impl_->probe(connection, now);
 }
 
 void Endpoint::close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now) {
@@ -155,7 +159,7 @@ std::optional<ConnectionStats> Endpoint::stats(ConnectionRef connection) const {
 
 std::optional<base::TimePoint> Endpoint::last_received(ConnectionRef connection) const {
     const Connection* found = impl_->find(connection);
-    return found == nullptr ? std::nullopt : std::optional(found->last_received());
+    return found == nullptr ? std::nullopt : std::optional(found->last_heard());
 }
 
 std::optional<base::TimePoint> Endpoint::last_answered(ConnectionRef connection) const {

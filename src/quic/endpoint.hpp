@@ -93,8 +93,11 @@ public:
     // The peer has abused the connection, which costs its host as much as one that never proved anything.
     void fine(ConnectionRef connection, base::TimePoint now);
 
-    // An ack-eliciting PING now: the failure detector's probe. An answer shows as last_answered().
+    // An ack-eliciting PING now. An answer shows as last_answered().
     void ping(ConnectionRef connection);
+    // The same for whoever asks again and again, as the failure detector does: most are echoes, which cost less
+    // (connection_probes.cpp). They are repeated if they are lost, as a PING is.
+    void probe(ConnectionRef connection, base::TimePoint now);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is
     // acknowledged first. Stream data that the peer has not acknowledged may be lost: wait for StreamClosed.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);

@@ -58,6 +58,16 @@ base::Result<ConnectionRef> Endpoint::Impl::connect(const base::EndpointId& peer
 }
 
 Connection* Endpoint::Impl::touch(ConnectionRef ref) {
+    Connection* connection = visit(ref);
+    if (connection != nullptr) connection->stir();
+    return connection;
+}
+
+void Endpoint::Impl::probe(ConnectionRef ref, base::TimePoint now) {
+    if (Connection* connection = visit(ref)) connection->probe(clamp(now));
+}
+
+Connection* Endpoint::Impl::visit(ConnectionRef ref) {
     const auto it = connections_.find(ref);
     if (it == connections_.end() || it->second->ended()) return nullptr;
     mark(ref, it->second->dirty);
@@ -121,7 +131,7 @@ void Endpoint::Impl::deliver(ConnectionRef ref, const ReceivedPacket& packet, ba
         mark(ref, late->second.dirty);
         return;
     }
-    Connection* connection = touch(ref);
+    Connection* connection = visit(ref);
     if (connection == nullptr) return;
     const bool was_established = connection->established();
     connection->receive(packet, now);
@@ -181,7 +191,7 @@ void Endpoint::Impl::shutdown(std::uint64_t code, std::string_view reason, base:
 void Endpoint::Impl::steer(const base::EndpointId& peer, const Steering& steering) {
     for (auto& [ref, connection] : connections_)
         if (connection->peer() == peer && connection->established() && connection->steer(steering))
-            mark(ref, connection->dirty);
+            static_cast<void>(touch(ref));
 }
 
 void Endpoint::Impl::set_own_addresses(std::vector<base::SocketAddr> addresses, base::TimePoint now) {
@@ -190,7 +200,7 @@ void Endpoint::Impl::set_own_addresses(std::vector<base::SocketAddr> addresses, 
     now = clamp(now);
     for (auto& [ref, connection] : connections_) {
         connection->seek_direct_path(now);
-        mark(ref, connection->dirty);
+        static_cast<void>(touch(ref));
     }
 }
 

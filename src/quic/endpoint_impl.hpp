@@ -45,8 +45,11 @@ public:
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
 
-    // The live connection, marked for flush(), or null.
+    // The live connection, marked for flush() and stirred, or null.
     [[nodiscard]] Connection* touch(ConnectionRef ref);
+    // The same for inputs by which it stirs itself if it must.
+    [[nodiscard]] Connection* visit(ConnectionRef ref);
+    void probe(ConnectionRef ref, base::TimePoint now);
     [[nodiscard]] const Connection* find(ConnectionRef ref) const;
     [[nodiscard]] std::vector<ConnectionRef> connections() const;
     [[nodiscard]] Shared& shared() { return shared_; }

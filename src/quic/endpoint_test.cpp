@@ -285,8 +285,11 @@ TEST(Endpoint, DataGoesOnBeforeAcknowledgements) {
     relay.endpoint->flush_data(world.now, sink);
     EXPECT_EQ(sent.take(), last.addrs);
     relay.endpoint->flush(world.now, sink);
+    const base::TimePoint later = relay.endpoint->next_deadline().value();
+    relay.endpoint->on_deadline(later);
+    relay.endpoint->flush(later, sink);
     EXPECT_EQ(sent.take(), first.addrs) << "and is not forgotten";
-    relay.endpoint->flush(world.now, sink);
+    relay.endpoint->flush(later, sink);
     EXPECT_EQ(sent.take(), std::vector<base::SocketAddr>{});
 }
 

@@ -22,13 +22,14 @@ void SendBuffer::append(base::ByteView data) {
     }
 }
 
-std::size_t SendBuffer::unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out) const {
+std::size_t SendBuffer::unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out, std::size_t enough) const {
     std::size_t count = 0;
     std::size_t offset = cursor_offset_;
-    for (std::size_t i = cursor_chunk_; i < chunks_.size() && count < out.size(); ++i) {
+    for (std::size_t i = cursor_chunk_; i < chunks_.size() && count < out.size() && enough > 0; ++i) {
         if (offset < chunks_[i].size()) {
             // ngtcp2 takes a pointer to non-const and only reads it.
             out[count++] = {const_cast<std::uint8_t*>(chunks_[i].data()) + offset, chunks_[i].size() - offset};
+            enough -= std::min(enough, chunks_[i].size() - offset);
         }
         offset = 0;
     }
@@ -111,6 +112,7 @@ Stream* StreamTable::next_ready() {
 }
 
 void StreamTable::end_turn(Stream& stream) {
+    if (stream.ready && ready_.size() == 1 && stream.has_output()) return;
     if (stream.ready) {
         std::erase(ready_, stream.ref);
         stream.ready = false;

@@ -30,8 +30,9 @@ inline constexpr std::size_t kVectorsPerWrite = 8;
 class SendBuffer {
 public:
     void append(base::ByteView data);
-    // The unsent bytes, as far as kVectorsPerWrite pieces go. Returns the number of pieces.
-    std::size_t unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out) const;
+    // The unsent bytes, as far as kVectorsPerWrite pieces go, and until there are `enough`. Returns the number of
+    // pieces.
+    std::size_t unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out, std::size_t enough = SIZE_MAX) const;
     void sent(std::size_t bytes);
     void acknowledged(std::size_t bytes);
     [[nodiscard]] std::size_t size() const { return size_; }

@@ -204,8 +204,8 @@ void GossipLinks::abandon(const base::EndpointId& peer, node::Abandonment why, b
     forget(peer);
 }
 
-void GossipLinks::probe(const base::EndpointId& peer) {
-    if (const auto connection = current(peer)) endpoint_.ping(*connection);
+void GossipLinks::probe(const base::EndpointId& peer, base::TimePoint now) {
+    if (const auto connection = current(peer)) endpoint_.probe(*connection, now);
 }
 
 void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now, LinkEffects& out) {

@@ -141,7 +141,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                            if (sessions_ && e.why == node::Abandonment::gone)
                                sessions_->give_up(e.peer, now_, sessions);
                        },
-                       [&](node::ProbePeer& e) { links_.probe(e.peer); },
+                       [&](node::ProbePeer& e) { links_.probe(e.peer, now_); },
                        [&](node::ProbeSession& e) { probe_session(e); },
                        [&](node::CloseSessions& e) { sessions_->close_sessions(e.peer, now_, sessions); },
                        [&](node::BeginExchange& e) { sessions_->begin(std::move(e), now_, sessions); },

@@ -215,6 +215,13 @@ Statement sign(const base::SecretKey& key, Claim claim) {
     return Statement{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
 }
 
+base::Bytes without_signature(const base::EndpointId& accuser, Accusation accusation) {
+    Writer body(kTypicalBody);
+    normalize(accusation);
+    write(body, accusation);
+    return write_envelope(kAccusationKind, accuser, body.take(), {});
+}
+
 std::string_view name(StatementFault fault) {
     switch (fault) {
         case StatementFault::malformed: return "malformed";

@@ -124,6 +124,9 @@ struct Statement {
 // Signs a claim. Names must be valid (our own bug otherwise). A digest's addresses are sorted, and lists over their
 // limit are cut, in the envelope and in the claim returned.
 Statement sign(const base::SecretKey& key, Claim claim);
+// The same envelope with zeros for a signature: its receiver knows by the connection who says it, and cannot pass it
+// on.
+base::Bytes without_signature(const base::EndpointId& accuser, Accusation accusation);
 
 enum class StatementFault : std::uint8_t {
     malformed,

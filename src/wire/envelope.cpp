@@ -38,13 +38,18 @@ base::Result<SignedEnvelope> read_envelope(std::string_view what, base::ByteView
     return in.finish(envelope);
 }
 
-base::Bytes sign_envelope(const base::SecretKey& key, std::string_view domain, std::uint8_t kind, base::ByteView body) {
+base::Bytes write_envelope(std::uint8_t kind, const base::EndpointId& signer, base::ByteView body,
+                           const base::Signature& signature) {
     Writer out(envelope_size(body.size()));
     out.u8(kind);
-    out.raw(key.id().view());
+    out.raw(signer.view());
     out.bytes(body);
-    out.raw(key.sign(signed_bytes(domain, kind, body)));
+    out.raw(signature);
     return out.take();
+}
+
+base::Bytes sign_envelope(const base::SecretKey& key, std::string_view domain, std::uint8_t kind, base::ByteView body) {
+    return write_envelope(kind, key.id(), body, key.sign(signed_bytes(domain, kind, body)));
 }
 
 bool signature_holds(std::string_view domain, const SignedEnvelope& envelope, base::ByteView bytes,

@@ -30,6 +30,8 @@ struct SignedEnvelope {
 
 // `what` names the message in errors. Checks the form, not the signature.
 base::Result<SignedEnvelope> read_envelope(std::string_view what, base::ByteView bytes, std::size_t body_max);
+base::Bytes write_envelope(std::uint8_t kind, const base::EndpointId& signer, base::ByteView body,
+                           const base::Signature& signature);
 base::Bytes sign_envelope(const base::SecretKey& key, std::string_view domain, std::uint8_t kind, base::ByteView body);
 
 // `bytes` are those that `envelope` was read from. A signature that `memo` knows is not verified again; one that holds

@@ -9,6 +9,7 @@
 // so that nothing overflows; shorter forms padded with zero groups are accepted. Bytes after the last field are
 // ignored.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -124,8 +125,7 @@ private:
 
     template <std::size_t N>
     static void copy(base::ByteView from, std::array<std::uint8_t, N>& to) {
-        for (std::size_t i = 0; i < from.size(); ++i)
-            to[i] = from[i];
+        if (from.size() == N) std::copy_n(from.begin(), N, to.begin());
     }
 
     std::string_view what_;

@@ -86,7 +86,8 @@ void PortMapping::end() {
     giving_up_ = runtime_.at(runtime_.now() + kEndMax, {}, [this] {
         step([this](auto&) {
             client_.reset();
-            has_changed_ = std::exchange(calls_, 0) > 0;
+            calls_.clear();
+            has_changed_ = true;
         });
     });
 }
@@ -119,14 +120,16 @@ void PortMapping::carry_out(const paths::AskRouter& effect, paths::PortMapperEff
 
 void PortMapping::carry_out(const paths::SearchRouter& effect, paths::PortMapperEffects&) {
     client_.reset();  // With what is left of another search.
-    calls_ = 0;
+    calls_.clear();
     send(search_group(), base::as_bytes(effect.text));
 }
 
 void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEffects&) {
-    if (!client_ || client_->server().port != effect.port)
+    if (!client_ || client_->server().port != effect.port) {
         client_ =
             std::make_unique<HttpClient>(runtime_, HttpServer{false, paths::text(gateway_->router), effect.port, {}});
+        calls_.clear();
+    }
     HttpRequest request;
     request.path = effect.path;
     request.timeout = paths::kCallTimeout;
@@ -134,12 +137,10 @@ void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEf
     if (!effect.action.empty()) {
         request.method = "POST";
         request.headers = {{"Content-Type", "text/xml; charset=\"utf-8\""}, {"SOAPAction", effect.action}};
-        call_body_ = effect.body;
-        request.body = call_body_;
     }
-    ++calls_;
+    request.body = calls_.emplace_back(effect.body);
     client_->request(std::move(request), [this](HttpResult result) {
-        --calls_;
+        calls_.pop_front();
         has_changed_ = has_changed_ || has_ended_;
         paths::RouterReply reply;
         if (result) reply = {result->status, std::move(result->body)};
@@ -220,7 +221,7 @@ void PortMapping::hear() {
 void PortMapping::settle() {
     is_settling_ = false;
     if (!mapper_.is_asking()) close_socket();
-    if (!mapper_.is_asking() && calls_ == 0) client_.reset();
+    if (!mapper_.is_asking() && calls_.empty()) client_.reset();
     if (!mapper_.wants_announcements()) close_announcements();
     if (mapper_.wants_announcements() && !announcements_.valid()) listen();
     runtime_.cancel(timer_);

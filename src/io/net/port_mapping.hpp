@@ -9,6 +9,7 @@
 // socket, to hear that the router has restarted.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -57,7 +58,7 @@ public:
     // Deletes the mapping, by any protocol. While that takes an answer, is_ending() is true, for kEndMax at most.
     // `changed` is called when it no longer is.
     void end();
-    [[nodiscard]] bool is_ending() const { return has_ended_ && calls_ > 0; }
+    [[nodiscard]] bool is_ending() const { return has_ended_ && !calls_.empty(); }
 
 private:
     template <typename Input>
@@ -87,9 +88,8 @@ private:
     WatchId socket_watch_;
     Fd announcements_;  // While it is mapped by PCP or NAT-PMP.
     WatchId announcements_watch_;
+    std::deque<std::string> calls_;  // The bodies of those under way, which the client serves in order.
     std::unique_ptr<HttpClient> client_;
-    int calls_ = 0;  // Under way.
-    std::string call_body_;
     TaskId timer_, settling_, giving_up_;
     bool has_ended_ = false;
     bool is_settling_ = false;

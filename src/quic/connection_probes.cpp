@@ -1,0 +1,96 @@
+// How a connection is probed: by an echo (echoes.hpp) where that tells as much as a PING.
+//
+// Rules
+// - An echo takes the way of the connection's packets, and counts only if it comes by that way. Whatever else happens,
+//   a lost packet or a peer that has moved, it is not answered within a probe timeout, and a PING follows. So QUIC
+//   alone repeats probes and follows peers.
+// - QUIC knows nothing of echoes, and would end the connection as idle. So a probe is a PING if QUIC has heard nothing
+//   for 0.3 of the idle timeout, and its own keep-alive waits for half of it.
+// - A question does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
+//   peer's PINGs come as they should.
+// - QUIC's round trip is what users see. If that of an echo differs, the next probe is a PING, which measures it.
+
+#include "quic/connection.hpp"
+
+namespace grapevine::quic {
+namespace {
+
+constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or a quarter of the round trip, if that is more.
+
+}  // namespace
+
+Echoes* Connection::echoes() {
+    if (!echoes_ && established_ && secret_) echoes_.emplace(*secret_, origin_);
+    return echoes_ ? &*echoes_ : nullptr;
+}
+
+void Connection::probe(base::TimePoint now) {
+    const bool is_calm = !waiting_since_ && !echo_due_ && !std::exchange(is_rtt_stale_, false) &&
+                         now - last_received_ < shared_.config.idle_timeout * 3 / 10;
+    echo_wanted_ = is_calm && echoes() != nullptr && echoes_->may_ask();
+    if (!echo_wanted_ || !echoes_->are_known()) ping();
+}
+
+void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now) {
+    if (!steering_ && packet.remote != remote_) {
+        ++shared_.counters.dropped_wrong_path;
+        return;
+    }
+    const bool were_known = echoes_ && echoes_->are_known();
+    const Echoes::Heard heard = echoes() != nullptr ? echoes_->take(packet.payload) : Echoes::Heard::nothing;
+    if (heard == Echoes::Heard::nothing) {
+        ++shared_.counters.dropped_malformed;
+        return;
+    }
+    bytes_received_ += packet.payload.size();
+    echoed_at_ = now;
+    const bool is_fresh = heard == Echoes::Heard::answer || now - last_received_ < shared_.config.idle_timeout / 3;
+    if (is_fresh && !waiting_since_) acknowledged_at_ = now;
+    if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
+    if (!were_known) {
+        set_keep_alive();
+        stir();
+    }
+    if (heard == Echoes::Heard::answer) {
+        echo_due_.reset();
+        is_rtt_stale_ = std::chrono::abs(now - echo_sent_ - echo_rtt_) > std::max(kRttNoise, echo_rtt_ / 4);
+    }
+}
+
+void Connection::write_echoes(PacketBatch& batch, base::TimePoint now) {
+    const bool asks = std::exchange(echo_wanted_, false);
+    if (!asks && !(echoes_ && echoes_->owes_answer())) return;
+    const ngtcp2_cid* cid = ngtcp2_conn_get_dcid(conn_);
+    if (cid->datalen != kCidBytes) return;
+    const Echoes::PeerCid peer(cid->data, kCidBytes);
+    Destination to;
+    fill_destination(to, *ngtcp2_conn_get_path(conn_), NGTCP2_ECN_NOT_ECT);
+    const auto send = [&](const Echoes::Packet& packet) {
+        batch.add(packet, to);
+        bytes_sent_ += packet.size();
+    };
+    if (echoes_->owes_answer()) send(echoes_->answer(peer));
+    if (!asks) return;
+    send(echoes_->ask(peer));
+    ngtcp2_conn_info info{};
+    ngtcp2_conn_get_conn_info(conn_, &info);
+    echo_sent_ = now;
+    echo_rtt_ = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
+    if (echoes_->are_known()) echo_due_ = now + probe_timeout();
+}
+
+bool Connection::misses_echo(base::TimePoint now) {
+    if (!echo_due_ || now < *echo_due_) return false;
+    echo_due_.reset();
+    ping();
+    return last_heard() < echo_sent_;
+}
+
+void Connection::set_keep_alive() {
+    base::Duration after = shared_.config.keep_alive;
+    if (after <= base::Duration::zero()) return ngtcp2_conn_set_keep_alive_timeout(conn_, UINT64_MAX);
+    if (echoes_ && echoes_->are_known()) after = std::max(after, shared_.config.idle_timeout / 2);
+    ngtcp2_conn_set_keep_alive_timeout(conn_, to_native(after));
+}
+
+}  // namespace grapevine::quic

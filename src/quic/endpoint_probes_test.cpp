@@ -1,0 +1,137 @@
+// What an endpoint does not send: probes that are echoes, and acknowledgements that wait.
+
+#include <gtest/gtest.h>
+
+#include "quic/connection.hpp"
+#include "quic/link_testing.hpp"
+
+namespace grapevine::quic::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+class SparingTest : public ::testing::Test {
+protected:
+    void SetUp() override {
+        ours = client.dial(server);
+        ASSERT_TRUE(world.run([&] { return !server.seen<Connected>().empty(); }));
+        theirs = server.connected();
+        world.run_for(1s);
+        world.filter = [this](const Host& from, const base::SocketAddr&, base::ByteView payload) {
+            if (&from == &server) ++from_server;
+            ++(is_echo(payload) ? echoes : packets);
+            if (is_echo(payload)) last_echo[&from].assign(payload.begin(), payload.end());
+            return !(is_echo(payload) && drops_echoes);
+        };
+    }
+    // True: it was answered within a second.
+    bool probe() {
+        const base::TimePoint sent = world.now;
+        client.endpoint->probe(ours, world.now);
+        world.run_for(1s);
+        return client.endpoint->last_answered(ours) > sent;
+    }
+    void forget() { echoes = packets = from_server = 0; }
+    // How long it took until the client knew that they have arrived.
+    base::Duration send(StreamRef stream, std::size_t bytes, bool fin = false) {
+        const base::TimePoint sent = world.now;
+        EXPECT_TRUE(client.endpoint->write(ours, stream, base::Bytes(bytes), fin));
+        EXPECT_TRUE(world.run([&] { return client.endpoint->unacknowledged(ours, stream) == 0; }));
+        return world.now - sent;
+    }
+    StreamRef open() { return client.endpoint->open_stream(ours, Direction::unidirectional).value(); }
+
+    World world;
+    Host& client = world.add();
+    Host& server = world.add();
+    ConnectionRef ours, theirs;
+    std::size_t echoes = 0, packets = 0, from_server = 0;
+    std::map<const Host*, base::Bytes> last_echo;
+    bool drops_echoes = false;
+};
+
+TEST_F(SparingTest, MostProbesAreEchoesAndTheConnectionLasts) {
+    for (int second = 0; second < 100; ++second) {
+        ASSERT_TRUE(probe());
+        ASSERT_GT(server.endpoint->last_answered(theirs), world.now - 1s);
+    }
+    EXPECT_GE(echoes, 2 * 88U);
+    EXPECT_LE(packets, 36U);
+    world.run_for(2min);
+    EXPECT_TRUE(client.seen<Closed>().empty());
+    EXPECT_TRUE(client.seen<PeerQuiet>().empty());
+}
+
+TEST_F(SparingTest, APeerThatKnowsNoEchoesGetsPings) {
+    drops_echoes = true;
+    for (int second = 0; second < 20; ++second)
+        ASSERT_TRUE(probe());
+    EXPECT_EQ(echoes, kEchoesInVainMax);
+    EXPECT_TRUE(client.seen<PeerQuiet>().empty());
+}
+
+TEST_F(SparingTest, ALostEchoIsFollowedByAPing) {
+    ASSERT_TRUE(probe());
+    drops_echoes = true;
+    forget();
+    EXPECT_TRUE(probe());
+    EXPECT_EQ(echoes, 1U);
+    EXPECT_EQ(client.seen<PeerQuiet>().size(), 1U);
+}
+
+TEST_F(SparingTest, EchoesThatAreSentAgainOrSentBackKeepNoDeadPeerAlive) {
+    ASSERT_TRUE(probe());
+    const base::Bytes answer = last_echo[&server];
+    server.endpoint->probe(theirs, world.now);
+    world.run_for(1s);
+    const base::Bytes question = last_echo[&server];
+    server.silent = true;
+    const base::TimePoint died = world.now;
+    client.endpoint->probe(ours, world.now);
+    world.run_for(1ms);
+    base::Bytes own = last_echo[&client];
+    std::copy_n(answer.begin() + 1, kCidBytes, own.begin() + 1);
+    for (const base::Bytes& packet : {answer, question, own})
+        world.inject(server.addrs.front(), client.addrs.front(), packet);
+    world.run_for(1s);
+    EXPECT_LT(client.endpoint->last_answered(ours), died);
+    EXPECT_EQ(client.endpoint->counters().dropped_malformed, 3U);
+}
+
+TEST_F(SparingTest, AClientThatHasMovedIsFollowed) {
+    ASSERT_TRUE(probe());
+    client.addrs = {base::SocketAddr::v4(10, 7, 7, 7, 4000)};
+    EXPECT_TRUE(probe());
+    EXPECT_EQ(server.endpoint->stats(theirs)->remote, client.addrs.front());
+}
+
+TEST_F(SparingTest, TheRoundTripFollowsTheLink) {
+    ASSERT_TRUE(probe());
+    world.link.delay = 1ms;
+    for (int second = 0; second < 40; ++second)
+        ASSERT_TRUE(probe());
+    EXPECT_LT(client.endpoint->stats(ours)->smoothed_rtt, 5ms);
+}
+
+TEST_F(SparingTest, OnlyALittleDataInTheMidstOfAStreamWaitsForItsAcknowledgement) {
+    const StreamRef stream = open();
+    EXPECT_EQ(send(stream, 100), 20ms + kAckWait);
+    EXPECT_EQ(send(stream, 1300), 20ms);
+    EXPECT_EQ(send(stream, 100, true), 20ms);
+    EXPECT_LT(client.endpoint->stats(ours)->smoothed_rtt, 21ms) << "the wait is not part of the round trip";
+}
+
+TEST_F(SparingTest, OneAcknowledgementCoversSeveralSmallMessages) {
+    const StreamRef stream = open();
+    for (int message = 0; message < 100; ++message) {
+        ASSERT_TRUE(client.endpoint->write(ours, stream, base::Bytes(100), false));
+        world.run_for(2ms);
+    }
+    world.run_for(1s);
+    EXPECT_LE(from_server, 25U);
+    EXPECT_EQ(client.endpoint->unacknowledged(ours, stream), 0U);
+    EXPECT_EQ(client.endpoint->stats(ours)->packets_lost, 0U);
+}
+
+}  // namespace
+}  // namespace grapevine::quic::testing
