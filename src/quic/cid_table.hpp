@@ -4,8 +4,8 @@
 //
 // Rules
 // - Ordered maps, not hash tables: clients choose the first connection id, and must not be able to choose collisions.
-// - In front of them stand the ids that were found last: of the five that a connection has, one is in use, and each step
-//   of a search misses the processor's cache.
+// - In front of them stand the ids that were found last: of the five that a connection has, one is in use, and each
+//   step of a search misses the processor's cache.
 // - Bounded by the connections: each holds at most kCidsPerConnection entries of each kind.
 
 #include <array>
@@ -64,7 +64,7 @@ public:
 
 private:
     struct Recent {
-        std::uint64_t word = 0;  // All of an id of eight bytes.
+        std::uint64_t word = 0;      // All of an id of eight bytes.
         ConnectionRef connection{};  // Zero: none.
     };
     void forget(const Cid& cid);

@@ -122,6 +122,22 @@ TEST(CidTable, IdsBelongToOneConnectionAndLeaveWithIt) {
     EXPECT_EQ(table.size(), 0U);
 }
 
+TEST(CidTable, AnIdThatWasJustFoundIsGoneWhenItIsRemoved) {
+    CidTable table;
+    CidOwner owner;
+    const Cid zeros(base::Bytes(8, 0)), ones(base::Bytes(8, 1));
+    EXPECT_EQ(table.find(zeros), std::nullopt);
+    for (const Cid& cid : {zeros, ones}) {
+        ASSERT_EQ(table.add(owner, cid, ConnectionRef{1}), base::Admitted::yes);
+        EXPECT_EQ(table.find(cid), ConnectionRef{1});
+    }
+    EXPECT_EQ(table.find(Cid(base::Bytes(9, 1))), std::nullopt);
+    table.remove(owner, zeros);
+    EXPECT_EQ(table.find(zeros), std::nullopt);
+    table.remove_all(owner);
+    EXPECT_EQ(table.find(ones), std::nullopt);
+}
+
 TEST(Deadlines, TheEarliestIsDueFirst) {
     Deadlines deadlines;
     Armed a;
