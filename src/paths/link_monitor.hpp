@@ -6,9 +6,9 @@
 //  1. All links share one tick (default 1 s), so that a node wakes once for all of them.
 //  2. At a tick, a link not heard from for half a period is probed. A peer's probe proves life as well as an answer, so
 //     one probe per link and period suffices for both ends, whichever end's tick comes first.
-//  3. A probed link not heard from within `verdict` of the probe is Silent. The probe is an ack-eliciting QUIC packet,
-//     which QUIC retransmits by itself (RFC 9002, section 6.2), so 1 s covers several attempts even when packets are
-//     lost. A silent peer is thus noticed 1.5 to 2.5 s after its last packet.
+//  3. A probed link not heard from within `verdict` of the probe is Silent. The transport repeats the probe by itself
+//     (RFC 9002, section 6.2), so 1 s covers several attempts even when packets are lost. A silent peer is thus
+//     noticed 1.5 to 2.5 s after its last packet.
 //  4. A hint that the peer is unreachable (ICMP) probes at once with the short verdict: a dead process on a live host
 //     is noticed in a fraction of a second. The hint alone decides nothing, since it can be forged.
 //  5. A verdict that comes later than `stall_max` after it was due says that this process did not run, not that the
@@ -54,7 +54,7 @@ struct LinkMonitorConfig {
     base::Duration verdict_max = std::chrono::seconds(3);
 };
 
-// Send an ack-eliciting packet to the peer.
+// Send the peer a packet that it must answer.
 struct Probe {
     base::EndpointId peer;
     friend bool operator==(const Probe&, const Probe&) = default;

@@ -307,8 +307,8 @@ private:
     bool is_stirred_ = true;
     bool got_data_ = false;  // The packet that is being read has brought bytes of a stream.
     bool echo_wanted_ = false;
-    bool is_rtt_stale_ = false;
-    bool is_elsewhere_ = false;  // Steered to another address since the peer was quiet.
+    std::uint8_t measuring_pings_ = 0;  // Probes that are not to be echoes.
+    bool is_elsewhere_ = false;         // Steered to another address since the peer was quiet.
     bool has_moved_ = false;
     bool reset_seen_ = false;
     bool pacing_ = false;  // The last write stopped with more to send.

@@ -8,14 +8,15 @@
 //   for 0.3 of the idle timeout, and its own keep-alive waits for half of it.
 // - A question does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
 //   peer's PINGs come as they should.
-// - QUIC's round trip is what users see. If that of an echo differs, the next probe is a PING, which measures it.
+// - QUIC's round trip is what users see. If that of an echo differs, the next probes are PINGs, which measure it.
 
 #include "quic/connection.hpp"
 
 namespace grapevine::quic {
 namespace {
 
-constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or a quarter of the round trip, if that is more.
+constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or an eighth of the round trip, if that is more.
+constexpr base::Duration::rep kMeasuringPingsMax = 4;
 
 }  // namespace
 
@@ -25,8 +26,10 @@ Echoes* Connection::echoes() {
 }
 
 void Connection::probe(base::TimePoint now) {
-    const bool is_calm = !waiting_since_ && !echo_due_ && !std::exchange(is_rtt_stale_, false) &&
-                         now - last_received_ < shared_.config.idle_timeout * 3 / 10;
+    const bool measures = measuring_pings_ > 0;
+    if (measures) --measuring_pings_;
+    const bool is_calm =
+        !waiting_since_ && !echo_due_ && !measures && now - last_received_ < shared_.config.idle_timeout * 3 / 10;
     echo_wanted_ = is_calm && echoes() != nullptr && echoes_->may_ask();
     if (!echo_wanted_ || !echoes_->are_known()) ping();
 }
@@ -53,7 +56,8 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     }
     if (heard == Echoes::Heard::answer) {
         echo_due_.reset();
-        is_rtt_stale_ = std::chrono::abs(now - echo_sent_ - echo_rtt_) > std::max(kRttNoise, echo_rtt_ / 4);
+        const auto off = std::chrono::abs(now - echo_sent_ - echo_rtt_) / std::max(kRttNoise, echo_rtt_ / 8);
+        measuring_pings_ = static_cast<std::uint8_t>(std::min(off, kMeasuringPingsMax));
     }
 }
 

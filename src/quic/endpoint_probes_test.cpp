@@ -107,6 +107,10 @@ TEST_F(SparingTest, AClientThatHasMovedIsFollowed) {
 
 TEST_F(SparingTest, TheRoundTripFollowsTheLink) {
     ASSERT_TRUE(probe());
+    world.link.delay = 40ms;
+    for (int second = 0; second < 30; ++second)
+        ASSERT_TRUE(probe());
+    EXPECT_GT(client.endpoint->stats(ours)->smoothed_rtt, 70ms);
     world.link.delay = 1ms;
     for (int second = 0; second < 40; ++second)
         ASSERT_TRUE(probe());
