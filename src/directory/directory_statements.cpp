@@ -236,8 +236,10 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
     const Entry* known = table_.find(statement.signer);
     const bool added = known == nullptr;
     const bool has_restarted = !added && known->digest().started_unix_ms != digest.started_unix_ms;
+    const Tombstone* grave = added ? table_.tombstone(statement.signer) : nullptr;
+    const bool is_on_probation = grave != nullptr && grave->is_provisional && grave->sequence == digest.sequence;
     if (added) {
-        if (table_.tombstone(statement.signer) != nullptr) ++counters_.returned;
+        if (grave != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
         out.emplace_back(EntryAdded{statement.signer, source});
     } else {
@@ -246,7 +248,13 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
     const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
     Entry& entry = table_.put(pooled, source, now);
-    if (!is_same_overlay) want_survey(now, has_lost ? Haste::some : Haste::none);
+    // The digest that was buried is no sign of life. Unless a survey finds its member linked, that goes stale after a
+    // fifth of the window, and is given to no sync peer: else two nodes could bring back a dead one by turns, for ever.
+    if (is_on_probation) {
+        entry.cut_off_at = now - config_.staleness * 2 / 3 + config_.staleness / 5;
+        table_.backdate(statement.signer, now - config_.staleness + config_.staleness / 5);
+    }
+    if (!is_same_overlay) want_survey(now, has_lost || is_on_probation ? Haste::some : Haste::none);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
     witness(statement.signer, statement.envelope, now);

@@ -189,6 +189,22 @@ TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     EXPECT_NE(node.directory.find(id(3)), nullptr);
 }
 
+TEST(Upkeep, WhoComesBackWithTheSameDigestIsNotPassedOnAndStaysOnlyIfItIsLinked) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(31s));
+    node.hear(linked_digest(2, 1, {1, 3}), at(32s), Source::sync);
+    node.hear(linked_digest(3, 1, {2}), at(32s));
+    EXPECT_FALSE(node.directory.vouches_for(*node.directory.find(id(3)), at(32s)));
+    node.live_until(at(39s));
+    EXPECT_EQ(node.directory.size(), 3U);
+    node.hear(linked_digest(2, 1, {1, 3}), at(40s), Source::sync);
+    node.hear(linked_digest(3, 1, {2}), at(40s));
+    node.hear(linked_digest(1, 3, {0, 2}), at(41s));
+    node.live_until(at(100s));
+    EXPECT_EQ(node.directory.size(), 5U);
+}
+
 TEST(Upkeep, ADigestAloneBuysNoProbeAndNoPlace) {
     Chain node;
     node.hear(linked_digest(7, 1, {1}), at(10s));  // Node 1 does not name it.
