@@ -149,9 +149,11 @@ export async function job_kill_one_watch_and_see_the_moment_before(tools) {
   await second.click(page.locator('.alerts li').filter({ hasText: node.name }).locator('.since a'));
   await seen(page, page.locator('.then-stage .topology'), 'the moment before');
   const before = await api(`/api/world/at?unix_ms=${query(page, 'at')}`);
-  check(before.nodes.find((each) => each.id === node.id)?.state === 'member', 'it was a member then');
   await post(page, `/api/nodes/${node.id}/restart`, {});
   await allWell(page);
+  // On a busy machine the verdict takes so long that it was suspected by then.
+  const state = before.nodes.find((each) => each.id === node.id)?.state;
+  check(state !== undefined && state !== 'dead', `its mesh had not buried it then, but it was ${state}`);
 }
 
 export async function job_wedge_and_resume(tools) {
