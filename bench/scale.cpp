@@ -1,8 +1,16 @@
 // One simulated mesh of whole nodes: what an idle node costs beside one in a mesh of ten, and whether the promises hold
 // at that size. Times are virtual, except for CPU time.
 
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "bench/clocks.hpp"
 #include "bench/figures.hpp"
@@ -15,6 +23,30 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kGiveUp = 90s;
 constexpr double kIdleRatioMax = 1.3;
+
+// What a mass failure has cost.
+struct Outcome {
+    std::optional<base::Duration> took;
+    std::uint64_t false_removals = 0;
+};
+
+// Runs the trial in a copy of this process, so that the mesh need not boot again for the next one.
+Outcome in_copy(const std::function<Outcome()>& trial) {
+    std::array<int, 2> ends{};
+    Outcome outcome;
+    std::fflush(nullptr);
+    if (::pipe(ends.data()) != 0) return outcome;
+    const pid_t child = ::fork();
+    if (child == 0) {
+        outcome = trial();
+        ::_exit(::write(ends[1], &outcome, sizeof outcome) > 0 ? 0 : 1);
+    }
+    ::close(ends[1]);
+    if (::read(ends[0], &outcome, sizeof outcome) != sizeof outcome) outcome = {};
+    ::close(ends[0]);
+    if (child > 0) ::waitpid(child, nullptr, 0);
+    return outcome;
+}
 
 class Scale {
 public:
@@ -36,12 +68,12 @@ public:
         figures_.add("boot_comparisons_per_node", per_node(mesh, "directory.comparisons"), "");
         if (arguments_.number("--idle") > 0) compare_idle(mesh);
         if (arguments_.number("--lossy") > 0) lose_packets(mesh);
+        if (arguments_.number("--mass-failures") > 0) {
+            kill_many(mesh, 50, 10s);
+            kill_many(mesh, 80, 20s);
+        }
         if (arguments_.number("--deaths") > 0) kill_one_by_one(mesh);
         if (arguments_.number("--split") > 0) split(mesh);
-        if (const std::uint64_t percent = arguments_.number("--kill-percent"); percent > 0) {
-            const double took = seconds(mesh.kill((nodes - arguments_.number("--deaths")) * percent / 100, kGiveUp));
-            figures_.at_most("mass_failure_known_s", took, percent > 50 ? 20 : 10, "s");
-        }
         figures_.add("false_removals", static_cast<double>(mesh.false_removals()), "");
         return figures_.finish();
     }
@@ -105,6 +137,25 @@ private:
         figures_.at_most("death_known_p99_s", percentile(times, 0.99), 3, "s");
     }
 
+    void kill_many(sim::LargeMesh& mesh, std::size_t percent, std::chrono::seconds budget) {
+        std::vector<double> times;
+        std::uint64_t false_removals = 0;
+        for (std::uint64_t trial = 0; trial < arguments_.number("--mass-failures"); ++trial) {
+            mesh.world().run_until(mesh.world().now() + mesh.world().rng().between(100ms, 300ms));
+            const Outcome outcome = in_copy([&] {
+                const std::uint64_t before = mesh.false_removals();
+                const auto took = mesh.kill(mesh.world().size() * percent / 100, kGiveUp);
+                return Outcome{took, mesh.false_removals() - before};
+            });
+            times.push_back(seconds(outcome.took));
+            false_removals += outcome.false_removals;
+        }
+        const std::string name = "killed_" + std::to_string(percent) + "_percent_";
+        figures_.add(name + "known_p50_s", median(times), "s");
+        figures_.at_most(name + "known_max_s", std::ranges::max(times), static_cast<double>(budget.count()), "s");
+        figures_.add(name + "false_removals", static_cast<double>(false_removals), "");
+    }
+
     void split(sim::LargeMesh& mesh) {
         const base::TimePoint end = mesh.world().now() + std::chrono::seconds(arguments_.number("--split"));
         const std::size_t apart = mesh.world().size() * arguments_.number("--split-percent") / 100;
@@ -121,7 +172,7 @@ private:
 }  // namespace
 }  // namespace grapevine::bench
 
-// --idle, --lossy and --split are in seconds. Zero leaves a part out.
+// --idle, --lossy and --split are in seconds, --deaths and --mass-failures count trials. Zero leaves a part out.
 int main(int argc, char** argv) {
     using namespace grapevine::bench;
     const Arguments arguments = parse_arguments(argc, argv,
@@ -134,6 +185,6 @@ int main(int argc, char** argv) {
                                                   {"--deaths", 0},
                                                   {"--split", 0},
                                                   {"--split-percent", 50},
-                                                  {"--kill-percent", 0}}});
+                                                  {"--mass-failures", 0}}});
     return Scale(arguments).run();
 }

@@ -313,7 +313,8 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
     if (!is_hearsay && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
     const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;
     const Weight weight = is_hearsay ? Weight::none : has_grace || has_just_spoken ? Weight::half : Weight::full;
-    switch (suspicions_.accuse(claim.accused, sequence, accuser, now, weight)) {
+    const Accepted accepted = suspicions_.accuse(claim.accused, sequence, accuser, now, weight);
+    switch (accepted) {
         case Accepted::full: return refuse(from, Refusal::suspicions_full, out);
         case Accepted::known: return refuse(from, Refusal::duplicate, out);
         case Accepted::begun:
@@ -325,7 +326,8 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
     ++counters_.accepted;
     witness(claim.accused, statement.envelope, now);
     out.emplace_back(Suspected{claim.accused, accuser});
-    queue_forward(statement, source, now);
+    // Each sync peer that has buried the member signs a proof of its own. One is enough to make the accused refute.
+    if (accepted == Accepted::begun) queue_forward(statement, source, now);
 }
 
 void Directory::refute(const wire::Statement& statement, base::TimePoint now, Effects& out) {

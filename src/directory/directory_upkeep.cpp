@@ -12,7 +12,7 @@ namespace {
 
 // A survey takes time by the number of members, so the pause grows with it. The values are our own choice.
 constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
-constexpr base::Duration kSurveyPausePerMember = std::chrono::milliseconds(1);
+constexpr base::Duration kSurveyPausePerMember = std::chrono::microseconds(500);
 constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(2);
 constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // For a digest to reach everybody.
 
@@ -32,7 +32,7 @@ void Directory::want_survey(base::TimePoint now, Haste haste) {
     if (!own_digest_.speaks() || config_.upkeep != wire::Upkeep::by_links) return;
     const base::Duration pause =
         haste == Haste::none && size() > kSmallMeshMax
-            ? kSurveyPauseMax
+            ? kSurveyPauseMax + 2 * slowness_
             : std::clamp(kSurveyPausePerMember * static_cast<std::int64_t>(size()), kSurveyPauseMin, kSurveyPauseMax);
     survey_at_ = base::earliest(survey_at_, now + pause);
 }

@@ -43,7 +43,10 @@ std::string Names::name_of(std::string_view mesh, const std::string& type, const
         const auto after = at != ids->second.end() && *at == id ? std::next(at) : at;
         if (after != ids->second.end()) digits = std::max(digits, common_digits(*after, id) + 1);
     }
-    return std::string(mesh) + "." + type + "." + id.short_hex(digits);
+    std::string name;
+    name.reserve(mesh.size() + type.size() + digits + 2);
+    name.append(mesh).append(1, '.').append(type).append(1, '.').append(id.short_hex(digits));
+    return name;
 }
 
 std::vector<base::EndpointId> Names::matching(std::string_view type, std::string_view digits, std::size_t limit) const {

@@ -5,6 +5,14 @@
 
 namespace grapevine::directory {
 
+namespace {
+
+// Rule 1. In a mass failure the first may be dead itself, or without neighbours.
+constexpr std::int64_t kProbersAtOnce = 2;
+constexpr base::Duration kFurtherProberAfter = kProbeWait / 2;
+
+}  // namespace
+
 void Probes::start(base::TimePoint now) {
     random_at_ = now + rng_.between(config_.probe_interval / 2, config_.probe_interval * 3 / 2);
 }
@@ -29,7 +37,7 @@ void Probes::on_survey(const Survey& survey, const Suspicions& suspicions, base:
         const base::Duration cut_off = now - std::max(*entry->cut_off_at, entry->heard_at + patience);
         if (cut_off >= (entry->was_linked ? kProbeWait : config_.staleness / 3)) ++flaws;
         if (is_majority_ && entry->was_linked) (cut_off >= kProbeWait ? lost_ : lately_lost).push_back(id);
-        if (!entry->was_linked || linked_between > cut_off / kProbeWait) continue;
+        if (!entry->was_linked || linked_between >= kProbersAtOnce + cut_off / kFurtherProberAfter) continue;
         if (open_.size() >= (survey.linked > 1 ? kProbesMax : kProbesAloneMax) ||
             now < entry->probed_at + 2 * kProbeWait)
             continue;

@@ -4,9 +4,9 @@
 // exchange, so that it also heals what either side has missed.
 //
 // Rules, with their reasons:
-//  1. A member that was linked and is cut off (overlay.hpp) is probed by the linked member that follows it in the order
-//     of ids; for each kProbeWait that it stays so, by one more. So a mass failure costs each survivor a few probes.
-//     Who was never linked is not probed: a digest alone buys no packet.
+//  1. A member that was linked and is cut off (overlay.hpp) is probed by the two linked members that follow it in the
+//     order of ids; for each half of kProbeWait that it stays so, by one more. So a mass failure costs each survivor a
+//     few probes. Who was never linked is not probed: a digest alone buys no packet.
 //  2. Who does not answer within kProbeWait is accused. But not by a node without neighbours, nor by one that would
 //     have more than kCutOffPerLinkedMax members to probe: then it is probably the one that is cut off.
 //  3. About once in Config::probe_interval a random member that is no neighbour is probed (Das, Gupta, Motivala:

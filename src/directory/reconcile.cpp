@@ -186,7 +186,9 @@ base::Status SyncSession::take_list(const std::vector<wire::KnownEntry>& items, 
         while (item != items.end() && item->id < own->first)
             ++item;
         const bool listed = item != items.end() && item->id == own->first;
-        if (!listed || item->sequence < own->second.digest().sequence) owe(own->first, now);
+        const Entry& entry = own->second;
+        const bool is_told = entry.source == Source::gossip && entry.heard_at > neighbor_since_ && own->first != peer_;
+        if (!is_told && (!listed || item->sequence < entry.digest().sequence)) owe(own->first, now);
     }
     return {};
 }

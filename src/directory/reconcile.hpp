@@ -66,6 +66,11 @@ class SyncSession {
 public:
     SyncSession(Directory& directory, const base::EndpointId& peer, telemetry::Ledger& ledger);
 
+    // The exchange before this one broke off while this node was a newcomer: what it learns is no news to the mesh.
+    void resume_bootstrap() { source_ = Source::bootstrap; }
+    // Gossip has told the peer what it has brought here since then. Those digests are sent only if they are wanted.
+    void set_neighbor_since(base::TimePoint since) { neighbor_since_ = since; }
+
     // about_us: the peer shall also say what it has of this node, whether it is newer or not (twin.hpp).
     enum class Question : std::uint8_t { what_differs, about_us };
     // The initiator's first turn.
@@ -106,6 +111,7 @@ private:
     Directory& directory_;
     base::EndpointId peer_;
     Source source_;
+    base::TimePoint neighbor_since_ = base::TimePoint::max();
     std::deque<OpenRange> pending_;  // Differing ranges not answered yet, in order.
     std::deque<base::EndpointId> wanted_;
     std::deque<base::EndpointId> owed_;     // Ids whose statements the peer lacks.

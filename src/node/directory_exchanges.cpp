@@ -6,10 +6,11 @@
 
 namespace grapevine::node {
 
-void DirectoryExchanges::begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work) {
+DirectoryExchanges::Exchange* DirectoryExchanges::begin(const base::EndpointId& peer, std::uint32_t attempt,
+                                                        Work& work) {
     if (open_.size() >= kSyncsMax) {
         ++counters_.refused;
-        return;
+        return nullptr;
     }
     ++counters_.opened;
     const auto question = elsewhere_.contains(peer) ? directory::SyncSession::Question::about_us
@@ -21,15 +22,19 @@ void DirectoryExchanges::begin(const base::EndpointId& peer, std::uint32_t attem
     BeginExchange begin{exchange, peer, std::move(turn), Last::no};
     begin.members_only = true;
     work.tell(std::move(begin));
+    return &opened;
 }
 
 void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach,
                                          base::TimePoint now, Work& work) {
+    std::erase_if(new_since_, [&](const auto& item) { return !is_neighbor_(item.first); });
+    new_since_[peer] = now;
     const bool is_newcomer = directory_.size() <= 1;
     const bool leads = directory_.self() < peer;
     const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
-    if (is_small ? leads : company == Company::had_none) return begin(peer, 1, work);
-    if (is_small) return;
+    const bool begins = is_small ? leads : company == Company::had_none;
+    if (begins) begin(peer, 1, work);
+    if (begins || is_small) return;
     // The other side begins first, if it sees a reason.
     planned_[peer] = {now + kExchangePause * (leads || is_newcomer ? 1 : 4),
                       reach == Reach::unknown_or_nat && !is_newcomer};
@@ -130,6 +135,8 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
         planned_.erase(from.id);
         tracer_.sync_served(exchange, from.id, turn, now);
         it = open_.try_emplace(exchange, Exchange{from.id, 0, {directory_, from.id, ledger_}}).first;
+        if (const auto since = new_since_.extract(from.id); since && now - since.mapped() < kPutOffMax)
+            if (is_neighbor_(from.id)) it->second.session.set_neighbor_since(since.mapped());
         if (must_hold(from.id)) {
             it->second.held = turn;
             it->second.held_at = now;
@@ -188,11 +195,14 @@ void DirectoryExchanges::on_exchange_over(const base::EndpointId&, ExchangeId ex
     if (it == open_.end()) return;
     const base::EndpointId peer = it->second.peer;
     const std::uint32_t attempt = it->second.attempt;
-    tracer_.sync_over(exchange, it->second.session.tally(), it->second.session.source(), error);
+    const directory::Source source = it->second.session.source();
+    tracer_.sync_over(exchange, it->second.session.tally(), source, error);
     open_.erase(it);
     if (error.empty()) return;
     ++counters_.failed;
-    if (!leaving_ && attempt > 0 && attempt < kSyncAttemptsMax && is_neighbor_(peer)) begin(peer, attempt + 1, work);
+    if (leaving_ || attempt == 0 || attempt >= kSyncAttemptsMax || !is_neighbor_(peer)) return;
+    Exchange* again = begin(peer, attempt + 1, work);
+    if (again != nullptr && source == directory::Source::bootstrap) again->session.resume_bootstrap();
 }
 
 }  // namespace grapevine::node

@@ -6,7 +6,8 @@
 // Rules
 //  1. At most kSyncsMax at a time, both ways; more are refused.
 //  2. One that this node began and that failed is tried again while the peer is a neighbour, kSyncAttemptsMax times in
-//     all: after a restart of the peer, the first attempt may have gone to the connection of its former life.
+//     all: after a restart of the peer, the first attempt may have gone to the connection of its former life. A
+//     newcomer stays one for all attempts.
 //  3. A neighbour that keeps its link with this node and sends elsewhere may talk to another node with our key: it is
 //     asked what it has heard from us, after kAskedElsewhere; again soon while its answers hold what we did not say,
 //     and else at leisure, until it sends here again, and the other node has been silent for a while.
@@ -21,6 +22,8 @@
 //  8. While this node is fetching its first directory, it answers only afterwards, or after kHoldMax. Other newcomers
 //     would get a part, and the rest is not passed on; and what the first neighbour tells would seem to be news. Of two
 //     that fetch from each other, the one with the smaller id answers at once.
+//  9. The first answer to a new neighbour leaves out what gossip has brought since they are neighbours. In a mass join
+//     that is most of the directory.
 
 #include <cstddef>
 #include <cstdint>
@@ -104,7 +107,7 @@ private:
         std::optional<std::uint64_t> contests{};  // When it was asked last.
     };
 
-    void begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);
+    Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null: refused.
     [[nodiscard]] base::TimePoint due_of(const Planned& planned) const;
     [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
     void begin_planned(base::TimePoint now, Work& work);
@@ -118,8 +121,9 @@ private:
     telemetry::Ledger& ledger_;
     IsNeighbor is_neighbor_;
     Open open_;
-    std::map<base::EndpointId, Elsewhere> elsewhere_;  // Neighbours that send there.
-    std::map<base::EndpointId, Planned> planned_;      // With neighbours.
+    std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send there.
+    std::map<base::EndpointId, Planned> planned_;            // With neighbours.
+    std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
     base::TimePoint late_until_ = base::TimePoint::min();
     base::Duration slowness_{};
     bool leaving_ = false;

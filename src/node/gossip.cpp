@@ -12,6 +12,8 @@ namespace {
 // More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
 constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kOwnDispatchBusy = std::chrono::milliseconds(50);
+// A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
+constexpr int kMeshShufflesRarer = 10;
 
 }  // namespace
 
@@ -38,6 +40,7 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
             config.broadcast.dispatch_timeout_busy = kOwnDispatchBusy;
         if (topic == config_.mesh_topic) {
             config.membership.growth = membership::Growth::by_owner;
+            config.membership.shuffle_interval *= kMeshShufflesRarer;
             config.broadcast.pull.is_allowed = false;
             config.broadcast.newcomer_fetches_max = kNewcomerFetchesMax;
         }

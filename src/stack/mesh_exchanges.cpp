@@ -107,6 +107,8 @@ void MeshSessions::send(const node::SendFrame& frame, base::TimePoint now, Sessi
     const auto [connection, stream] = place->second;
     Exchange& exchange = *find(connection, stream);
     if (exchange.fin) return;
+    if (frame.last == node::Last::no)  // Rule 3.
+        exchange.deadline = std::min(now + kMeshStreamMax, exchange.begun + kMeshTurnsMax);
     write(connection, stream, exchange, frame.frame, frame.last);
     end_if_finished(connection, stream, now, out);
 }
@@ -180,7 +182,9 @@ void MeshSessions::on_stream_opened(const quic::StreamOpened& event, base::TimeP
     if (it == sessions_.end()) return;
     if (!event.stream.is_bidirectional())
         return endpoint_.stop_sending(event.connection, event.stream, kCloseViolation);
-    add_exchange(it->second, event.stream).deadline = now + kMeshStreamMax;
+    Exchange& exchange = add_exchange(it->second, event.stream);
+    exchange.begun = now;
+    exchange.deadline = now + kMeshStreamMax;
 }
 
 void MeshSessions::on_stream_data(const quic::StreamData& event, base::TimePoint now, SessionEffects& out) {

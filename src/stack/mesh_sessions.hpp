@@ -11,7 +11,8 @@
 //     closed. Who was turned away may not try again on the same connection. A Hello of a lower version than ours is
 //     answered by Refused, too.
 //  3. Every stream has a deadline, ours and the peer's: a stream that never ends is reset. Where nothing at all came
-//     from the peer since we asked, the session is lost: it may be with a former life of the peer.
+//     from the peer since we asked, the session is lost: it may be with a former life of the peer. Each turn of this
+//     side renews the deadline, up to kMeshTurnsMax: a large directory takes a hundred round trips.
 //  4. A connection that has had no stream for kMeshIdle, and is not in use for deliveries, is closed.
 //  5. An exchange that changes nothing is begun once more on a new session if its own is lost before an answer.
 //  6. Exchanges with one peer that wait for its connection are bounded by kMeshRequestsMax.

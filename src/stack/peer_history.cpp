@@ -15,6 +15,7 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kTextMax = 256;  // Bytes of one entry.
+constexpr std::size_t kJoinsKeptMax = 128;
 
 std::string purpose_of(std::string_view alpn) {
     if (alpn == wire::kGossipAlpn) return "gossip link";
@@ -154,7 +155,7 @@ void PeerHistory::on(const Event& event, base::TimePoint now) {
 
 void PeerHistory::on(const DirectoryChanged& changed, base::TimePoint now) {
     if (changed.change == EntryChange::updated) return;
-    const bool is_full = peers_.size() >= config_.subjects_max;
+    const bool is_full = peers_.size() >= std::min(config_.subjects_max, kJoinsKeptMax);
     if (is_full && changed.change == EntryChange::joined && peers_.find(changed.id) == nullptr) {  // Rule 3.
         ++counters_.subjects_forgotten;
         return;

@@ -11,7 +11,7 @@
 //  3. Bounds: subjects_max of each kind, beyond which the one whose last entry is the oldest goes; events_max entries
 //     of one history, beyond which the oldest goes of the kind with the most, so that a hundred attempts do not push
 //     out why the first one was refused; addresses_max of one peer. All are counted. That somebody has joined
-//     pushes nobody out: a mass join would leave nothing else.
+//     begins a history only while there are few, and pushes nobody out: a mass join would leave nothing else.
 //  4. A dial is one entry, when it has ended. It tries all addresses at once (quic/dial.hpp): of one that succeeded it
 //     is known which answered, of one that failed that none did.
 

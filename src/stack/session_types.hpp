@@ -23,6 +23,7 @@ namespace grapevine::stack {
 
 inline constexpr base::Duration kMeshIdle = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
+inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);        // For all turns of one exchange.
 inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Twice that is a link's detection.
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;

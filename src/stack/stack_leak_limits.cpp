@@ -77,7 +77,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
     // Not by members: visitors of other meshes have sessions too, and so have members that were just taken for dead.
     if (sessions_) out.set(Kind::mesh_session, 2 * sessions_->peers_in_touch(now_ - kMeshIdle - kLate) + kUninvitedMax);
     out.set(Kind::app_connection, app_.size());
-    out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, kMeshStreamMax + kLate);
+    out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, kMeshTurnsMax + kLate);
     out.set(Kind::byte_stream, byte_streams_.streams() + local_streams_.live() + payload_streams_.streams());
     allow_gossip(out, alive(ledger_, Kind::gossip_topic));
     if (config_.mesh) allow_mesh(out, node_.directory_size(), {node_.watches(), node_.watched_size()});
