@@ -311,6 +311,8 @@ void Host::turn() {
 void Host::finish_turn() {
     finish_task_.reset();
     in_turn_ = true;
+    if (timer_ && timer_when_ < now()) share_->on_timer_lag(now() - timer_when_, now());
+    if (const auto lag = share_->lag(now())) stack_->on_timer_lag(lag->delay, lag->at);
     if (!timer_ || timer_when_ <= now())  // Else nothing is due, or arm() sees to it.
         if (const auto due = stack_->next_deadline(); due && *due <= now()) stack_->on_deadline(now());
     sample_load();
@@ -384,6 +386,7 @@ void Host::arm() {
     timer_ = runtime_.at(*next, std::min(distance / 8, kTimerSlack), [this] {
         timer_.reset();
         stack_->on_timer_lag(now() - timer_when_, now());
+        share_->on_timer_lag(now() - timer_when_, now());
         touch();
     });
 }
