@@ -32,6 +32,10 @@ void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company c
     const bool is_newcomer = directory_.size() <= 1;
     const bool leads = directory_.self() < peer;
     const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
+    if (is_small && leads && slowness_ > kExchangePause) {  // If the peer is a newcomer, it begins meanwhile.
+        planned_[peer] = {now, true};
+        return;
+    }
     const bool begins = is_small ? leads : company == Company::had_none;
     if (begins) begin(peer, 1, work);
     if (begins || is_small) return;

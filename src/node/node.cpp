@@ -143,6 +143,7 @@ void Node::Impl::on_neighbor_up(const base::TopicId& topic, const base::Endpoint
     using enum DirectoryExchanges::Company;
     using enum DirectoryExchanges::Reach;
     const bool is_alone = mesh_neighbors().size() == 1;
+    mesh_->exchanges.set_slowness(slowness_.at(now_));
     mesh_->exchanges.on_new_neighbor(peer, is_alone ? had_none : had_some,
                                      observed_.mapping() == paths::NatMapping::none ? is_public : unknown_or_nat, now_,
                                      work_);

@@ -74,17 +74,19 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     if (judge_twin(stack, board, now)) return;
     judge_relay(stack, board, now);
     judge_strangers(stack, board, now);
-    const std::vector<SeedRow> seeds = stack.seeds(now);
     if (stack.has_neighbor()) {
         footing_ = Footing::joined;
         had_neighbor_ = true;
         alone_since_.reset();
         board.clear(HealthCode::no_neighbor);
         board.clear(HealthCode::mesh_lost);
-        return judge_seeds(seeds, board, now);
+        const auto is_missed = [](const paths::SeedStanding& seed) { return seed.missed_since.has_value(); };
+        if (board.worst() || std::ranges::any_of(stack.node().seeds(), is_missed))
+            judge_seeds(stack.seeds(now), board, now);
+        return;
     }
     if (!alone_since_) alone_since_ = now;
-    judge_alone(seeds, stack, board, now);
+    judge_alone(stack.seeds(now), stack, board, now);
 }
 
 void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {

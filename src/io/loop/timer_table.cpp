@@ -3,19 +3,18 @@
 namespace grapevine::io {
 
 void TimerTable::add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work, telemetry::Life life) {
-    by_latest_.emplace(Key{when + slack, id}, Timer{when, std::move(work), std::move(life)});
-    latest_.emplace(id, when + slack);
+    Timer timer{when, std::move(work), std::move(life)};
+    by_id_.emplace(id, by_latest_.emplace(Key{when + slack, id}, std::move(timer)).first);
     if (slack >= kPatient) patient_.emplace(when, id);
 }
 
 std::optional<TimerTable::Work> TimerTable::take(std::uint64_t id) {
-    const auto latest = latest_.find(id);
-    if (latest == latest_.end()) return std::nullopt;
-    const auto timer = by_latest_.find(Key{latest->second, id});
-    patient_.erase(Key{timer->second.when, id});
+    const auto found = by_id_.extract(id);
+    if (found.empty()) return std::nullopt;
+    const auto timer = found.mapped();
+    if (timer->first.first - timer->second.when >= kPatient) patient_.erase(Key{timer->second.when, id});
     Work work = std::move(timer->second.work);
     by_latest_.erase(timer);
-    latest_.erase(latest);
     return work;
 }
 

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <utility>
 
 #include "base/time.hpp"
@@ -44,8 +45,8 @@ private:
     std::optional<Work> take(std::uint64_t id);
 
     std::map<Key, Timer> by_latest_;
-    std::set<Key> patient_;  // By `when`.
-    std::map<std::uint64_t, base::TimePoint> latest_;
+    std::set<Key> patient_;                                                    // By `when`.
+    std::unordered_map<std::uint64_t, std::map<Key, Timer>::iterator> by_id_;  // Never iterated.
 };
 
 }  // namespace grapevine::io
