@@ -23,51 +23,51 @@ MessageStore::MessageStore(Duration id_retention, Duration message_retention, co
     GRAPEVINE_ASSERT(limits.seen_ids_max > 0 && limits.cached_messages_max > 0, "a store has room for one message");
 }
 
+std::optional<std::size_t> MessageStore::newer_than(const MessageId& id) const {
+    const auto it = numbers_.find(id);
+    return it == numbers_.end() ? std::nullopt : std::optional(static_cast<std::size_t>(inserted_ - it->second));
+}
+
 bool MessageStore::seen(const MessageId& id, TimePoint now) const {
-    const auto it = seen_.find(id);
-    return it != seen_.end() && it->second > now;
+    const auto newer = newer_than(id);
+    return newer && seen_[seen_.size() - 1 - *newer].at + id_retention_ > now;
 }
 
 const wire::Gossip* MessageStore::find(const MessageId& id, TimePoint now) const {
-    const auto it = cache_.find(id);
-    return it == cache_.end() || it->second.until <= now ? nullptr : &it->second.message;
+    const auto newer = newer_than(id);
+    if (!newer || *newer >= cache_.size()) return nullptr;
+    const Cached& cached = cache_[cache_.size() - 1 - *newer];
+    return cached.message && cached.at + message_retention_ > now ? &*cached.message : nullptr;
 }
 
-const wire::Gossip* MessageStore::insert(wire::Gossip message, TimePoint now) {
+void MessageStore::insert(wire::Gossip message, TimePoint now) {
     expire(now);
-    const MessageId id = message.id;
+    const bool fits = message.content.size() <= limits_.cached_bytes_max;
+    const std::size_t bytes = fits ? message.content.size() : 0;
+    make_room(bytes);
     if (seen_.size() >= limits_.seen_ids_max) {
         pop_seen();
         ++seen_dropped_;
     }
-    seen_.insert_or_assign(id, now + id_retention_);
-    seen_order_.push_back({now + id_retention_, id});
-    if (message.content.size() > limits_.cached_bytes_max) {
-        ++cached_dropped_;
-        return nullptr;
-    }
-    if (const auto old = cache_.find(id); old != cache_.end())
-        return &old->second.message;  // The id had to go early while its message was still here.
-    make_room(message.content.size());
-    cached_bytes_ += message.content.size();
-    cache_order_.push_back({now + message_retention_, id});
-    Cached cached{std::move(message), now + message_retention_, {ledger_, telemetry::Kind::gossip_message}};
-    return &cache_.emplace(id, std::move(cached)).first->second.message;
+    numbers_.emplace(message.id, ++inserted_);
+    seen_.push_back({message.id, now});
+    cached_bytes_ += bytes;
+    cached_dropped_ += fits ? 0 : 1;
+    cache_.push_back(
+        {fits ? std::optional(std::move(message)) : std::nullopt, now, {ledger_, telemetry::Kind::gossip_message}});
 }
 
 std::vector<wire::Announcement> MessageStore::recent(Duration age, std::size_t count, TimePoint now) const {
-    const auto young = [&](const Expiry& e) { return e.at > now && e.at - message_retention_ + age >= now; };
+    const auto is_young = [&](const Cached& c) { return c.at + message_retention_ > now && c.at + age >= now; };
     std::vector<wire::Announcement> announcements;
-    for (auto it = cache_order_.rbegin(); it != cache_order_.rend(); ++it) {
-        if (announcements.size() >= count || !young(*it)) break;
-        announcements.push_back({it->id, cache_.at(it->id).message.scope.round});
-    }
+    for (auto it = cache_.rbegin(); it != cache_.rend() && announcements.size() < count && is_young(*it); ++it)
+        if (it->message) announcements.push_back({it->message->id, it->message->scope.round});
     std::reverse(announcements.begin(), announcements.end());
     return announcements;
 }
 
 void MessageStore::make_room(std::size_t bytes) {
-    while (!cache_order_.empty() &&
+    while (!cache_.empty() &&
            (cache_.size() >= limits_.cached_messages_max || cached_bytes_ + bytes > limits_.cached_bytes_max)) {
         pop_cached();
         ++cached_dropped_;
@@ -75,28 +75,27 @@ void MessageStore::make_room(std::size_t bytes) {
 }
 
 void MessageStore::pop_seen() {
-    seen_.erase(seen_order_.front().id);
-    seen_order_.pop_front();
+    if (cache_.size() == seen_.size()) pop_cached();
+    numbers_.erase(seen_.front().id);
+    seen_.pop_front();
 }
 
 void MessageStore::pop_cached() {
-    const auto it = cache_.find(cache_order_.front().id);
-    cached_bytes_ -= it->second.message.content.size();
-    cache_.erase(it);
-    cache_order_.pop_front();
+    if (const auto& message = cache_.front().message) cached_bytes_ -= message->content.size();
+    cache_.pop_front();
 }
 
 void MessageStore::expire(TimePoint now) {
-    while (!seen_order_.empty() && seen_order_.front().at <= now)
-        pop_seen();
-    while (!cache_order_.empty() && cache_order_.front().at <= now)
+    while (!cache_.empty() && cache_.front().at + message_retention_ <= now)
         pop_cached();
+    while (!seen_.empty() && seen_.front().at + id_retention_ <= now)
+        pop_seen();
 }
 
 std::optional<TimePoint> MessageStore::next_deadline() const {
     std::optional<TimePoint> deadline;
-    if (!seen_order_.empty()) deadline = on_grid(seen_order_.front().at);
-    if (!cache_order_.empty()) deadline = base::earliest(deadline, on_grid(cache_order_.front().at));
+    if (!seen_.empty()) deadline = on_grid(seen_.front().at + id_retention_);
+    if (!cache_.empty()) deadline = base::earliest(deadline, on_grid(cache_.front().at + message_retention_));
     return deadline;
 }
 

@@ -38,7 +38,7 @@ struct StoreLimits {
 
 class MessageStore {
 public:
-    // Retentions are positive.
+    // Retentions are positive. No message is kept for longer than its id.
     MessageStore(Duration id_retention, Duration message_retention, const StoreLimits& limits,
                  telemetry::Ledger& ledger);
     ~MessageStore() = default;
@@ -48,9 +48,9 @@ public:
     [[nodiscard]] bool seen(const MessageId& id, TimePoint now) const;
     // The message as it is to be forwarded; null when unknown or too old.
     [[nodiscard]] const wire::Gossip* find(const MessageId& id, TimePoint now) const;
-    // Records an id and its message; the id is not `seen`. Returns the stored message, or null if it alone exceeds the
-    // limit of bytes, in which case only the id is kept.
-    const wire::Gossip* insert(wire::Gossip message, TimePoint now);
+    // Records an id and its message; the id is not `seen`. If the message alone exceeds the limit of bytes, only the id
+    // is kept.
+    void insert(wire::Gossip message, TimePoint now);
 
     // The latest messages that are not older than `age`, at most `count`, oldest first.
     [[nodiscard]] std::vector<wire::Announcement> recent(Duration age, std::size_t count, TimePoint now) const;
@@ -66,15 +66,17 @@ public:
     [[nodiscard]] std::uint64_t cached_dropped() const { return cached_dropped_; }
 
 private:
+    struct Seen {
+        MessageId id;
+        TimePoint at;
+    };
     struct Cached {
-        wire::Gossip message;
-        TimePoint until;
+        std::optional<wire::Gossip> message;  // Absent: too large.
+        TimePoint at;
         telemetry::Life life;
     };
-    struct Expiry {
-        TimePoint at;
-        MessageId id;
-    };
+    // How many messages came after this one.
+    [[nodiscard]] std::optional<std::size_t> newer_than(const MessageId& id) const;
     void make_room(std::size_t bytes);
     void pop_seen();
     void pop_cached();
@@ -83,11 +85,11 @@ private:
     Duration message_retention_;
     StoreLimits limits_;
     telemetry::Ledger& ledger_;
-    std::unordered_map<MessageId, TimePoint, base::IdHash> seen_;  // Look-up only, as cache_.
-    std::unordered_map<MessageId, Cached, base::IdHash> cache_;
-    // In order of insertion, which is the order of expiry since retention is constant.
-    std::deque<Expiry> seen_order_;
-    std::deque<Expiry> cache_order_;
+    // In order of insertion, which is the order of expiry. The cache has the messages of the last of these ids.
+    std::deque<Seen> seen_;
+    std::deque<Cached> cache_;
+    std::unordered_map<MessageId, std::uint64_t, base::IdHash> numbers_;  // Counted by inserted_. Never iterated.
+    std::uint64_t inserted_ = 0;
     std::size_t cached_bytes_ = 0;
     std::uint64_t seen_dropped_ = 0;
     std::uint64_t cached_dropped_ = 0;

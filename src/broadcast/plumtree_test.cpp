@@ -318,7 +318,7 @@ TEST_F(PlumtreeTest, CachesAreBoundedInCountAndBytes) {  // Invariant 5.
     EXPECT_EQ(tree_->store().seen_dropped(), 1U);
     EXPECT_EQ(tree_->store().cached_dropped(), 2U);
     broadcast("eleven bytes");
-    EXPECT_EQ(tree_->store().cached_bytes(), 10U);
+    EXPECT_EQ(tree_->store().cached_bytes(), 6U) << "it takes a place, and no bytes";
 }
 
 TEST_F(PlumtreeTest, TheMissingHistoryIsBoundedInAllAndByPeer) {  // Invariant 5.

@@ -32,7 +32,7 @@ void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company c
     const bool is_newcomer = directory_.size() <= 1;
     const bool leads = directory_.self() < peer;
     const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
-    if (is_small && leads && slowness_ > kExchangePause) {  // If the peer is a newcomer, it begins meanwhile.
+    if (is_small && leads && slowness_ > kExchangePause) {
         planned_[peer] = {now, true};
         return;
     }
@@ -149,12 +149,15 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
     if (!it->second.held) on_turn(it, turn, now, work);
 }
 
-bool DirectoryExchanges::must_hold(const base::EndpointId& peer) const {
-    const auto fetches = [](const auto& item) {
+DirectoryExchanges::Open::const_iterator DirectoryExchanges::fetching() const {
+    return std::ranges::find_if(open_, [](const auto& item) {
         return item.second.attempt > 0 && item.second.session.source() == directory::Source::bootstrap;
-    };
-    const auto fetching = std::ranges::find_if(open_, fetches);
-    return fetching != open_.end() && (fetching->second.peer != peer || peer < directory_.self());
+    });
+}
+
+bool DirectoryExchanges::must_hold(const base::EndpointId& peer) const {
+    const auto fetch = fetching();
+    return fetch != open_.end() && (fetch->second.peer != peer || peer < directory_.self());
 }
 
 base::TimePoint DirectoryExchanges::answer_at(const Exchange& held) const {

@@ -17,6 +17,7 @@
 //     by the side with the smaller id. In a large mesh each join changes a dozen links, and each exchange would cost a
 //     handshake. So there it is begun after a pause, and only if the neighbour seems to know what this node does not,
 //     or if this node may be behind a NAT: neighbours say on such a session at which address they see it.
+//     While a small mesh is slow, the side with the smaller id also waits: the other may be a newcomer, and begin.
 //  7. While this node is late, those of rules 5 and 6 that have a pause wait, for kPutOffMax at most. While the mesh is
 //     slow, the pause is longer.
 //  8. While this node is fetching its first directory, it answers only afterwards, or after kHoldMax. Other newcomers
@@ -86,6 +87,8 @@ public:
                           base::TimePoint now, Work& work) override;
     void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
 
+    // Rule 8: this node is fetching its first directory.
+    [[nodiscard]] bool is_fetching() const { return fetching() != open_.end(); }
     [[nodiscard]] std::size_t size() const { return open_.size(); }
     [[nodiscard]] const DirectoryExchangeCounters& counters() const { return counters_; }
 
@@ -111,6 +114,7 @@ private:
     [[nodiscard]] base::TimePoint due_of(const Planned& planned) const;
     [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
     void begin_planned(base::TimePoint now, Work& work);
+    [[nodiscard]] Open::const_iterator fetching() const;
     [[nodiscard]] bool must_hold(const base::EndpointId& peer) const;
     [[nodiscard]] base::TimePoint answer_at(const Exchange& held) const;
     void answer_held(base::TimePoint now, Work& work);

@@ -106,7 +106,7 @@ public:
     }
     [[nodiscard]] bool is_backbone(const base::TopicId& topic) const { return mesh_ && mesh_->fabric.topic() == topic; }
     [[nodiscard]] bool is_mesh_topic(const base::TopicId& topic) const { return mesh_ && mesh_->topic == topic; }
-    [[nodiscard]] std::vector<base::EndpointId> mesh_neighbors() const;
+    [[nodiscard]] const std::vector<base::EndpointId>& mesh_neighbors() const;  // Until gossip has its next input.
     [[nodiscard]] bool is_neighbor_anywhere(const base::EndpointId& peer) const;
     [[nodiscard]] bool is_mesh_neighbor(const base::EndpointId& peer) const;
     [[nodiscard]] bool passes(const base::EndpointId& peer, admission::FrameClass frames) {

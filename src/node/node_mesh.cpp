@@ -308,7 +308,7 @@ void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
 void Node::Impl::top_up_neighbors() {
     mesh_->top_up.on_slowness(slowness_.at(now_), now_);
     const auto in_vain = mesh_->top_up.take_turn(now_);
-    if (!in_vain) return;
+    if (!in_vain || mesh_->exchanges.is_fetching()) return;  // It would choose among a few.
     // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
     // be out of reach.
     const std::size_t least = kNeighborsWanted - (*in_vain < 2 ? 1 : 0);
@@ -358,14 +358,14 @@ void Node::Impl::accuse(const base::EndpointId& peer, wire::AccusationReason rea
     mesh_->directory.on_deadline(now_, work_.directory);
 }
 
-std::vector<base::EndpointId> Node::Impl::mesh_neighbors() const {
+const std::vector<base::EndpointId>& Node::Impl::mesh_neighbors() const {
+    static const std::vector<base::EndpointId> kNone;
     const Topic* topic = mesh_ ? gossip_.find(mesh_->topic) : nullptr;
-    return topic == nullptr ? std::vector<base::EndpointId>{} : topic->membership().active();
+    return topic == nullptr ? kNone : topic->membership().active();
 }
 
 bool Node::Impl::is_mesh_neighbor(const base::EndpointId& peer) const {
-    const auto neighbors = mesh_neighbors();
-    return std::find(neighbors.begin(), neighbors.end(), peer) != neighbors.end();
+    return std::ranges::find(mesh_neighbors(), peer) != mesh_neighbors().end();
 }
 
 void Node::Impl::update_neighbors() {

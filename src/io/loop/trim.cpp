@@ -1,15 +1,21 @@
 #include "io/loop/trim.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include <malloc.h>
+#include <sys/auxv.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "io/net/udp_socket.hpp"
 
@@ -61,6 +67,26 @@ bool keep_free_heap() {
 
 void grow_heaps_in_large_steps() {
     ::mallopt(M_TOP_PAD, 16 << 20);
+}
+
+void restart_with_huge_pages() {
+    constexpr const char* kTunables = "GLIBC_TUNABLES";
+    constexpr std::string_view kWish = "glibc.malloc.hugetlb=1";
+    const char* tunables = std::getenv(kTunables);
+    if (tunables != nullptr && tunables != kWish) return;
+    std::array<char, 4096> program{};
+    const bool is_first_run = tunables == nullptr && ::getauxval(AT_SECURE) == 0;  // Else the loader drops the wish.
+    if (is_first_run && ::readlink("/proc/self/exe", program.data(), program.size() - 1) > 0) {
+        std::vector<std::string> words;
+        std::ifstream command("/proc/self/cmdline");
+        for (std::string word; std::getline(command, word, '\0');)
+            words.push_back(word);
+        command.close();
+        std::vector<char*> arguments(words.size() + 1);
+        std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
+        if (!words.empty() && ::setenv(kTunables, kWish.data(), 1) == 0) ::execv(program.data(), arguments.data());
+    }
+    ::unsetenv(kTunables);  // Children are small.
 }
 
 void trim_heap() {

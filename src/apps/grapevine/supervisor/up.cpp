@@ -24,6 +24,7 @@
 #include "apps/grapevine/supervisor/up_options.hpp"
 #include "apps/grapevine/supervisor/up_view.hpp"
 #include "base/encoding.hpp"
+#include "io/loop/trim.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -267,6 +268,8 @@ void raise_descriptor_limit() {
 int run_up(const cli::Parsed& parsed) {
     auto options = parse_up_options(parsed);
     if (!options) return cli::fail_with(options.error());
+    if (options->in_process && options->in_process->nodes >= InProcessPlan::kHugePagesFrom)
+        io::restart_with_huge_pages();
     const auto programs = program_dir();
     if (!programs) return cli::fail_with(programs.error());
     auto directory = RunDir::open(options->data_dir);
