@@ -23,8 +23,8 @@
 //     connectivity is in doubt (local_health.hpp); verdicts that fall meanwhile are postponed.
 // 10. At most digests_per_signer and accusations_per_signer are accepted of one author; the excess is refused unread.
 // 11. What was learned by sync is new to this part of the mesh and is broadcast on, byte for byte (so copies collapse
-//     by message id), in batches; not by a newcomer, who learns what the mesh knows already; and no accusation of a
-//     member that is suspected already.
+//     by message id), in batches; not by a newcomer, who learns what the mesh knows already. Nor is an
+//     accusation without standing (rule 17) of a member that is suspected already.
 // 12. A sync peer that offers an entry removed here as left or died is sent the proof: the leaving statement, or a
 //     confirmed accusation, which a live member refutes. So zombies die and the falsely dead come back.
 // 13. An accusation by or about somebody unknown is refused, but judged again when that digest arrives soon after

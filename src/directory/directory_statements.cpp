@@ -320,14 +320,15 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
         case Accepted::begun:
         case Accepted::joined: break;
     }
-    if (source != Source::gossip) count();
+    // Each sync peer that has buried the member signs a proof of its own. One is enough to make the accused refute.
+    const bool adds_nothing = is_hearsay && accepted == Accepted::joined;
+    if (source != Source::gossip && !adds_nothing) count();
     suspicions_.check_unanimity(claim.accused, accused->digest().neighbors);
     if (weight != Weight::none) want_survey(now);
     ++counters_.accepted;
     witness(claim.accused, statement.envelope, now);
     out.emplace_back(Suspected{claim.accused, accuser});
-    // Each sync peer that has buried the member signs a proof of its own. One is enough to make the accused refute.
-    if (accepted == Accepted::begun) queue_forward(statement, source, now);
+    if (!adds_nothing) queue_forward(statement, source, now);
 }
 
 void Directory::refute(const wire::Statement& statement, base::TimePoint now, Effects& out) {

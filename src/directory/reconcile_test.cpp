@@ -88,6 +88,38 @@ TEST(Reconcile, ANewcomerLearnsAllAndIsLearned) {
     EXPECT_EQ(old.ledger[telemetry::Kind::sync_session].alive(), 0U);
 }
 
+TEST(Reconcile, ANewNeighbourIsNotSentWhatGossipHasToldItSince) {
+    Node seed(1);
+    seed.start();
+    seed.hear(signed_digest(3, 10), at(1s));
+    seed.hear(signed_digest(4, 10), at(2s));
+    seed.hear(signed_digest(5, 10), at(3s));
+    seed.hear(signed_digest(6, 10), at(3s), Source::bootstrap);
+    Node newcomer(2);
+    newcomer.start();
+    SyncSession asker(newcomer.directory, id(1), newcomer.ledger);
+    SyncSession asked(seed.directory, id(2), seed.ledger);
+    asked.set_neighbor_since(at(2s));
+    const auto answer = asked.on_turn(asker.start(), at(4s), seed.out);
+    ASSERT_TRUE(asker.on_turn(answer.value().reply.value(), at(4s), newcomer.out));
+    EXPECT_EQ(newcomer.directory.find(id(5)), nullptr);
+    EXPECT_EQ(newcomer.directory.size(), 5U);
+}
+
+TEST(Reconcile, ANewcomerWhoseFirstExchangeBrokeOffPassesNothingOn) {
+    Node newcomer(2);
+    newcomer.start();
+    newcomer.hear(signed_digest(3, 10), at(1s), Source::bootstrap);
+    SyncSession again(newcomer.directory, id(1), newcomer.ledger);
+    again.resume_bootstrap();
+    wire::SyncTurn rest;
+    rest.statements = {signed_digest(4, 10)};
+    ASSERT_TRUE(again.on_turn(rest, at(2s), newcomer.out));
+    newcomer.run_until(at(3s));
+    EXPECT_EQ(newcomer.directory.size(), 3U);
+    EXPECT_TRUE(pick<BroadcastStatement>(newcomer.out).empty());
+}
+
 TEST(Reconcile, BytesGoWithTheDifference) {
     constexpr std::size_t kMembers = 1000;
     // style: allow log, because the figures are the point.

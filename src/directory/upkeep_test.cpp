@@ -70,6 +70,19 @@ TEST(Upkeep, MembersBehindALostLinkAreProbedAndAccused) {
     EXPECT_EQ(node.directory.size(), 3U);
 }
 
+TEST(Upkeep, OfTheProofsThatSyncPeersSignOnlyTheFirstIsBroadcast) {
+    Chain node;
+    const auto passes_on = [&](std::uint32_t accuser, TimePoint now) {
+        node.hear(signed_accusation(accuser, id(3), 1, wire::AccusationPhase::confirmed), now, Source::sync);
+        EXPECT_EQ(pick<Suspected>(node.out).size(), 1U);
+        node.deadline(now);
+        return !node.accused().empty();
+    };
+    EXPECT_TRUE(passes_on(4, at(10s)));
+    EXPECT_FALSE(passes_on(1, at(10100ms)));
+    EXPECT_TRUE(passes_on(2, at(10200ms))) << "its neighbour's word shortens the timeout";
+}
+
 // Its successor has accused it by then, so this node may have missed that.
 TEST(Upkeep, AMemberThatIsCutOffForTheTimeOfAProbeMakesAComparison) {
     Chain node;

@@ -122,6 +122,24 @@ TEST_F(Hostile, AStreamThatNeverEndsIsReset) {
     expect_still_serving();
 }
 
+TEST_F(Hostile, AnExchangeMayTakeManySlowTurnsButNotForEver) {
+    const auto connection = connect(wire::kMeshAlpn);
+    send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
+    wire::SyncTurn more;
+    more.ranges.push_back({{}, std::monostate{}});
+    more.ranges.back().from.bytes.fill(0xff);
+    const auto stream = send(connection, kBidi, wire::encode(more), false);
+    for (const auto end = now_ + kMeshTurnsMax; now_ + kMeshStreamMax / 2 < end;) {
+        run_for(kMeshStreamMax / 2);
+        ASSERT_TRUE(attacker_.write(connection, stream, wire::encode(more), false));
+        exchange();
+        ASSERT_EQ(figure("sync.open"), 1U);
+    }
+    run_for(kMeshStreamMax / 2 + 1s);
+    EXPECT_EQ(figure("mesh.stream_timeouts"), 1U);
+    EXPECT_EQ(figure("sync.open"), 0U);
+}
+
 TEST_F(Hostile, AConnectionWithoutHelloIsClosedWhenIdle) {
     const auto connection = connect(wire::kMeshAlpn);
     run_for(kMeshIdle + 1s);

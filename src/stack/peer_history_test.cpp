@@ -177,6 +177,15 @@ TEST(PeerHistory, ManyAttemptsDoNotPushOutWhyTheFirstWasRefused) {
     EXPECT_NE(events.back().text.find("reason 9"), std::string::npos);
 }
 
+TEST(PeerHistory, AMassJoinLeavesRoomForWhatMatters) {
+    PeerHistory histories;
+    for (std::uint8_t i = 0; i < 200; ++i)
+        histories.on(DirectoryChanged{EntryChange::joined, peer(i), {}, {}, "gossip", {}}, at(0s));
+    EXPECT_EQ(histories.size(), 128U);
+    histories.on(DirectoryChanged{EntryChange::died, peer(199), {}, {}, {}, {}}, at(1s));
+    EXPECT_NE(histories.of(peer(199)), nullptr);
+}
+
 TEST(PeerHistory, NothingGrowsBeyondItsBound) {
     const PeerHistoryConfig narrow{2, 3, 2, 2};
     PeerHistory histories(narrow);
