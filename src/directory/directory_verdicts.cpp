@@ -67,6 +67,7 @@ void Directory::die(const base::EndpointId& id, base::TimePoint now, Effects& ou
         witness(id, envelope, now);
         out.emplace_back(BroadcastStatement{std::move(envelope), Cause::confirmation, context});
     }
+    probes_.on_death(now);
     remove(id, RemovalCause::died, std::move(accusers), now, out);
 }
 

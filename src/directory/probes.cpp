@@ -62,6 +62,18 @@ void Probes::note_flaws(std::size_t flaws, base::TimePoint now) {
     flaws_ = flaws;
 }
 
+void Probes::on_death(base::TimePoint now) {
+    if (now >= deaths_until_ && deaths_ <= kProbesMax) {
+        deaths_until_ = now + kProbeWait;
+        deaths_ = 0;
+    }
+    ++deaths_;
+}
+
+std::optional<base::TimePoint> Probes::mass_failure_ends_at() const {
+    return deaths_ > kProbesMax ? std::optional(deaths_until_) : std::nullopt;
+}
+
 bool Probes::on_answer(const base::EndpointId& id) {
     if (id == missing_) missed_ = 0;
     const auto open = open_.extract(id);
@@ -81,10 +93,16 @@ std::vector<base::EndpointId> Probes::on_deadline(const Table& table, const base
         return true;
     });
     if (random_at_ && *random_at_ <= now) probe_at_random(table, self, neighbors, now, out);
+    if (mass_failure_ends_at().value_or(base::TimePoint::max()) <= now) {
+        deaths_ = 0;
+        hurry_until_ = now + 2 * kProbeWait;
+        compare_wait_ = kCompareWaitMin;
+        compare_at_ = now;
+    }
     if (compare_at_ && *compare_at_ <= now) {
         if (!neighbors.empty()) out.emplace_back(CompareWith{neighbors[rng_.index(neighbors.size())]});
         compared_at_ = now;
-        compare_at_ = now + compare_wait_;
+        compare_at_ = flaws_ > 0 ? std::optional(now + compare_wait_) : std::nullopt;
         compare_wait_ = std::min(compare_wait_ * 3 / 2, config_.probe_interval);
     }
     return accused;
@@ -116,12 +134,13 @@ void Probes::probe_at_random(const Table& table, const base::EndpointId& self,
 
 void Probes::postpone(base::TimePoint until) {
     open_.clear();
+    if (mass_failure_ends_at()) deaths_until_ = std::max(deaths_until_, until);
     for (auto* due : {&random_at_, &compare_at_})
         if (*due) **due = std::max(**due, until);
 }
 
 std::optional<base::TimePoint> Probes::next_deadline() const {
-    auto next = base::earliest(random_at_, compare_at_);
+    auto next = base::earliest(base::earliest(random_at_, compare_at_), mass_failure_ends_at());
     for (const auto& [id, open] : open_)
         next = base::earliest(next, open.until);
     return next;

@@ -17,6 +17,9 @@
 //     once, then more and more rarely. New flaws bring the first pace back only after a pause: a liar can make them.
 //     For a member that was linked, kProbeWait is long: by then somebody has accused it, and this node has missed that.
 //     If over kProbesMax such members are cut off and not accused, it has missed a mass failure, and does not wait.
+//  5. Gossip loses some accusations of a mass failure, while links change. The dead then seem linked until their
+//     neighbours say new digests. So a node that sees over kProbesMax deaths within kProbeWait compares directories at
+//     the end of that time, and does not wait for a while either.
 
 #include <cstddef>
 #include <cstdint>
@@ -49,6 +52,8 @@ public:
     // Rules 1 and 4. `patience` is that of the survey.
     void on_survey(const Survey& survey, const Suspicions& suspicions, base::Duration patience, base::TimePoint now,
                    Effects& out);
+    // Rule 5.
+    void on_death(base::TimePoint now);
     // Whether it was probed because it is cut off.
     bool on_answer(const base::EndpointId& id);
     // Returns those who are to be accused.
@@ -72,6 +77,7 @@ private:
     void probe_at_random(const Table& table, const base::EndpointId& self, std::span<const base::EndpointId> neighbors,
                          base::TimePoint now, Effects& out);
     [[nodiscard]] bool accuses(const base::EndpointId& id, Reason reason, const Entry& entry, base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> mass_failure_ends_at() const;
     void note_flaws(std::size_t flaws, base::TimePoint now);
 
     const Config& config_;
@@ -85,6 +91,8 @@ private:
     std::size_t flaws_ = 0;
     base::TimePoint hurry_until_ = base::TimePoint::min();  // Rule 4: it has missed a mass failure.
     std::optional<base::TimePoint> compare_at_;
+    base::TimePoint deaths_until_ = base::TimePoint::min();  // Rule 5: the end of the time,
+    std::size_t deaths_ = 0;                                 // and how many have died in it.
     base::TimePoint compared_at_ = base::TimePoint::min();
     base::Duration compare_wait_ = kCompareWaitMin;
 };

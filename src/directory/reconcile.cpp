@@ -152,7 +152,8 @@ base::Status SyncSession::take_ranges(const wire::SyncTurn& turn, base::TimePoin
     for (std::size_t i = 0; i < turn.ranges.size(); ++i) {
         const wire::SyncRange& range = turn.ranges[i];
         OpenRange open{range.from, std::nullopt};
-        if (i + 1 < turn.ranges.size()) open.to = turn.ranges[i + 1].from;
+        // The mark of rule 3 ends no range: the answer would have it, too, or have it twice.
+        if (i + 1 < turn.ranges.size() && turn.ranges[i + 1].from != largest_id()) open.to = turn.ranges[i + 1].from;
         if (std::holds_alternative<std::monostate>(range.content)) continue;
         if (range.from == largest_id()) return broken("entries at the largest id");
         if (const auto* summary = std::get_if<wire::Fingerprint>(&range.content)) {

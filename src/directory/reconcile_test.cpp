@@ -120,6 +120,23 @@ TEST(Reconcile, ANewcomerWhoseFirstExchangeBrokeOffPassesNothingOn) {
     EXPECT_TRUE(pick<BroadcastStatement>(newcomer.out).empty());
 }
 
+TEST(Reconcile, TheLastRangeDiffersWhileBothSidesHaveMoreToSend) {
+    Node node(1);
+    node.start();
+    wire::SyncTurn turn;
+    for (std::size_t i = 0; i < 300; ++i) {
+        node.hear(statements(300)[i], at(1s));
+        turn.wanted.push_back(id(static_cast<std::uint32_t>(1000 + i)));
+    }
+    turn.ranges = {{{}, wire::Fingerprint{}}, {{}, std::monostate{}}};
+    turn.ranges.back().from.bytes.fill(0xff);
+    SyncSession session(node.directory, id(2), node.ledger);
+    const wire::SyncTurn reply = session.on_turn(turn, at(2s), node.out).value().reply.value();
+    ASSERT_EQ(reply.ranges.size(), kBranches + 1);
+    Cost cost;
+    over_the_wire(reply, cost);
+}
+
 TEST(Reconcile, BytesGoWithTheDifference) {
     constexpr std::size_t kMembers = 1000;
     // style: allow log, because the figures are the point.

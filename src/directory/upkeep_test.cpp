@@ -189,6 +189,18 @@ TEST(Upkeep, ManyWhoAreCutOffTogetherAreLostWithoutAWait) {
     EXPECT_EQ(node.directory.lost().size(), kProbesMax + 1);
 }
 
+TEST(Upkeep, AfterManyDeathsItComparesOnce) {
+    for (const std::uint32_t dead : {std::uint32_t{kProbesMax}, std::uint32_t{kProbesMax} + 1}) {
+        Chain node;
+        for (std::uint32_t n = 10; n < 10 + dead; ++n) {
+            node.hear(linked_digest(n, 1, {}), at(10s));
+            node.hear(signed_accusation(1, id(n), 1), at(10s));
+        }
+        EXPECT_EQ(pick<CompareWith>(node.live_until(at(25s))).size(), dead > kProbesMax ? 1U : 0U);
+        EXPECT_EQ(node.directory.counters().died, dead);
+    }
+}
+
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
