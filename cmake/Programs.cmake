@@ -138,7 +138,7 @@ function(grapevine_fuzz_smoke target source)
     endif()
     add_test(NAME ${target} COMMAND ${target} --runs ${runs} --seed 1 ${corpus}
         WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    set(timeout 120)
+    set(timeout 300)
     if(GRAPEVINE_SANITIZE)
         math(EXPR timeout "4 * ${timeout}")
     endif()

@@ -72,6 +72,16 @@ bool says_more(const wire::SyncTurn& turn) {
            std::holds_alternative<std::monostate>(turn.ranges.back().content);
 }
 
+// Release 0.1.0 would take the mark for the end of the range before it, and might answer with two marks.
+void say_more(wire::SyncTurn& turn) {
+    if (!turn.ranges.empty() && !std::holds_alternative<std::monostate>(turn.ranges.back().content)) {
+        base::EndpointId end = largest_id();
+        --end.bytes.back();  // No key is so large.
+        if (turn.ranges.back().from < end) turn.ranges.push_back({end, std::monostate{}});
+    }
+    turn.ranges.push_back({largest_id(), std::monostate{}});
+}
+
 }  // namespace
 
 SyncSession::SyncSession(Directory& directory, const base::EndpointId& peer, telemetry::Ledger& ledger)
@@ -213,7 +223,7 @@ wire::SyncTurn SyncSession::compose() {
     fill_wanted(turn);
     fill_statements(turn);
     if (has_more())
-        turn.ranges.push_back(wire::SyncRange{largest_id(), std::monostate{}});
+        say_more(turn);
     else if (peer_has_more_ && turn.ranges.empty() && turn.wanted.empty())
         turn.ranges.push_back(wire::SyncRange{kSmallest, std::monostate{}});
     return turn;

@@ -10,7 +10,7 @@
 // make one turn of the host.
 //
 // Timers may run late by an eighth of their distance, at most kTimerSlack, so that near deadlines share a wake-up while
-// the short ones of pacing stay exact. How late they run beyond that is told to all stacks of the loop
+// the short ones of pacing stay exact. How late they run is told to all stacks of the loop
 // (loop_share.hpp).
 
 #include <functional>

@@ -30,6 +30,7 @@ void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company c
     std::erase_if(new_since_, [&](const auto& item) { return !is_neighbor_(item.first); });
     new_since_[peer] = now;
     const bool is_newcomer = directory_.size() <= 1;
+    if (is_newcomer) has_exchanged_ = false;
     const bool leads = directory_.self() < peer;
     const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
     if (is_small && leads && slowness_ > kExchangePause) {
@@ -183,6 +184,7 @@ void DirectoryExchanges::on_turn(Open::iterator it, const wire::SyncTurn& turn, 
     work.told_by = open.peer;
     work.post(tracer_.cause());
     if (step && !step->done) return work.tell(SendFrame{exchange, std::move(*step->reply), Last::no});
+    has_exchanged_ = has_exchanged_ || step.has_value();
     if (!step) {
         ++counters_.failed;
         work.tell(EndExchange{exchange, EndCause::refused});
@@ -209,7 +211,8 @@ void DirectoryExchanges::on_exchange_over(const base::EndpointId&, ExchangeId ex
     ++counters_.failed;
     if (leaving_ || attempt == 0 || attempt >= kSyncAttemptsMax || !is_neighbor_(peer)) return;
     Exchange* again = begin(peer, attempt + 1, work);
-    if (again != nullptr && source == directory::Source::bootstrap) again->session.resume_bootstrap();
+    if (again != nullptr && source == directory::Source::bootstrap && !has_exchanged_)
+        again->session.resume_bootstrap();
 }
 
 }  // namespace grapevine::node

@@ -7,7 +7,7 @@
 //  1. At most kSyncsMax at a time, both ways; more are refused.
 //  2. One that this node began and that failed is tried again while the peer is a neighbour, kSyncAttemptsMax times in
 //     all: after a restart of the peer, the first attempt may have gone to the connection of its former life. A
-//     newcomer stays one for all attempts.
+//     newcomer stays one for all attempts, unless another exchange has ended well.
 //  3. A neighbour that keeps its link with this node and sends elsewhere may talk to another node with our key: it is
 //     asked what it has heard from us, after kAskedElsewhere; again soon while its answers hold what we did not say,
 //     and else at leisure, until it sends here again, and the other node has been silent for a while.
@@ -23,8 +23,8 @@
 //  8. While this node is fetching its first directory, it answers only afterwards, or after kHoldMax. Other newcomers
 //     would get a part, and the rest is not passed on; and what the first neighbour tells would seem to be news. Of two
 //     that fetch from each other, the one with the smaller id answers at once.
-//  9. The first answer to a new neighbour leaves out what gossip has brought since they are neighbours. In a mass join
-//     that is most of the directory.
+//  9. The first exchange that a new neighbour begins leaves out what gossip has brought since they are neighbours. In a
+//     mass join that is most of the directory.
 
 #include <cstddef>
 #include <cstdint>
@@ -130,6 +130,7 @@ private:
     std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
     base::TimePoint late_until_ = base::TimePoint::min();
     base::Duration slowness_{};
+    bool has_exchanged_ = false;  // Since this node was a newcomer.
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;
 };

@@ -308,7 +308,8 @@ void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
 void Node::Impl::top_up_neighbors() {
     mesh_->top_up.on_slowness(slowness_.at(now_), now_);
     const auto in_vain = mesh_->top_up.take_turn(now_);
-    if (!in_vain || mesh_->exchanges.is_fetching()) return;  // It would choose among a few.
+    const bool knows_few = mesh_->exchanges.is_fetching() && mesh_->directory.size() <= directory::kSmallMeshMax;
+    if (!in_vain || knows_few) return;
     // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
     // be out of reach.
     const std::size_t least = kNeighborsWanted - (*in_vain < 2 ? 1 : 0);

@@ -155,20 +155,17 @@ void Node::learn_address(const wire::EndpointAddr& addr, base::TimePoint now) {
     impl_->book_.learn(addr.id, addr.addrs, paths::AddressSource::ticket, now);
 }
 
-// Those of its neighbours that are ours as well, else some of its own: these know for sure how to reach it. None that
-// may be dead: that dial would ask for introductions in turn, and so on through all the dead of a mass failure.
+// Those of its neighbours that are ours as well, else some of its own: these know for sure how to reach it. The dial to
+// one of them may ask for introductions in turn. So that this does not go on through all the dead of a mass failure,
+// only a probe goes that far for a member that is probably dead.
 std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId& peer) {
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
     std::vector<base::EndpointId> common, others;
-    for (const auto& neighbor : entry->digest().neighbors) {
-        const directory::Entry* known = mesh_->directory.find(neighbor);
-        const bool is_lost = known != nullptr && known->was_linked && known->cut_off_at;
-        if (is_mesh_neighbor(neighbor))
-            common.push_back(neighbor);
-        else if (neighbor != self_ && !is_lost && !mesh_->directory.is_suspected(neighbor))
-            others.push_back(neighbor);
-    }
+    for (const auto& neighbor : entry->digest().neighbors)
+        if (neighbor != self_) (is_mesh_neighbor(neighbor) ? common : others).push_back(neighbor);
+    const bool is_doubted = mesh_->directory.is_suspected(peer) || (entry->was_linked && entry->cut_off_at);
+    if (is_doubted && now_ >= entry->probed_at + directory::kProbeWait) others.clear();
     std::vector<base::EndpointId>& chosen = common.empty() ? others : common;
     rng_.shuffle(chosen);
     if (chosen.size() > kIntroducersMax) chosen.resize(kIntroducersMax);

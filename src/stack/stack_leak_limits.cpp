@@ -19,7 +19,6 @@ constexpr std::uint64_t kUninvitedMax = 16;
 constexpr std::uint64_t kStreamsEnding = 2;  // A connection: finished here, not yet acknowledged or consumed.
 constexpr base::Duration kLate = std::chrono::seconds(5);  // Deadlines fall on wake-ups.
 constexpr base::Duration kSuspicionAge = std::chrono::seconds(20);
-constexpr base::Duration kSyncAge = std::chrono::seconds(30);  // Its connection, then its stream.
 constexpr base::Duration kMessageAge = std::chrono::seconds(30) + 2 * broadcast::kEvictionGrid;
 
 std::uint64_t alive(const telemetry::Ledger& ledger, Kind kind) {
@@ -45,7 +44,7 @@ void allow_mesh(telemetry::Allowances& out, std::uint64_t members, const Watched
     out.set(Kind::tombstone, bounds.tombstones_max * (1 + watched.meshes));
     out.set(Kind::suspicion, bounds.suspicions_max * (1 + watched.meshes), kSuspicionAge);
     out.set(Kind::remembered_peer, 2 * paths::RememberedConfig{}.peers_max);  // Members, and gateways.
-    out.set(Kind::sync_session, node::kSyncsMax, kSyncAge);
+    out.set(Kind::sync_session, node::kSyncsMax, kMeshTurnsMax + kLate);
 }
 
 }  // namespace

@@ -95,7 +95,7 @@ TEST_F(LawsTest, OneThatLivesTooLongIsABreachAmongMany) {
     const auto told = look(55s);
     EXPECT_EQ(told, (std::vector<LimitChange>{LimitExceeded{Kind::sync_session, 4, {64, 30s}, 55s, 20s}}));
     EXPECT_EQ(describe(std::get<LimitExceeded>(told[0])),
-              "sync_session: 4 alive, at most 64 allowed; the oldest 55 s, at most 30 s (over in seconds)");
+              "sync_session: 4 alive, at most 64 allowed; the oldest 55 s, at most 30 s (over in a minute)");
 }
 
 TEST_F(LawsTest, WithoutAnAllowanceNothingIsJudged) {
