@@ -85,12 +85,12 @@ TEST_P(Leak, IsToldWithinAMinuteByTheNodeThatLeaksAlone) {
 INSTANTIATE_TEST_SUITE_P(Kinds, Leak,
                          ::testing::Values(Kind::connection, Kind::stream, Kind::send_queue, Kind::directory_entry,
                                            Kind::active_peer, Kind::passive_peer, Kind::sync_session,
-                                           Kind::app_connection),
+                                           Kind::mesh_exchange, Kind::app_connection),
                          [](const auto& instance) { return std::string(telemetry::name(instance.param)); });
 
 // Few, but older than they can ever be.
 TEST(LawsOfAStack, OneThatNeverEndsIsToldByItsAge) {
-    for (const Kind kind : {Kind::sync_session, Kind::suspicion, Kind::handshake, Kind::mesh_exchange}) {
+    for (const Kind kind : {Kind::sync_session, Kind::suspicion, Kind::handshake}) {
         TestCluster cluster(2);
         make_mesh(cluster, 3);
         const auto forgotten = leak(cluster, 1, kind, 1);
