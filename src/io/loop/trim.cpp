@@ -2,16 +2,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cinttypes>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <link.h>
 #include <malloc.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
@@ -41,16 +43,19 @@ bool is_traced() {
     return true;  // Not known: touch nothing.
 }
 
-// One line of /proc/self/maps, if it is a private, executable, read-only mapping of a file.
-std::size_t trim_mapping(const char* line) {
-    std::uintptr_t begin = 0;
-    std::uintptr_t end = 0;
-    std::array<char, 8> mode{};
-    if (std::sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %7s", &begin, &end, mode.data()) != 3) return 0;
-    if (std::string_view(mode.data()) != "r-xp" || std::strchr(line, '/') == nullptr) return 0;
-    const std::size_t bytes = end - begin;
-    void* const at = reinterpret_cast<void*>(begin);  // NOLINT(performance-no-int-to-ptr): it was read from a text.
-    return ::madvise(at, bytes, MADV_DONTNEED) == 0 ? bytes : 0;
+// What is not writable in a program or library is as in its file. Only whole pages: a segment may share its ends.
+int trim_object(dl_phdr_info* object, std::size_t /*size*/, void* bytes) {
+    const auto page = static_cast<std::uintptr_t>(::getpagesize());
+    for (const auto& segment : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+        if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
+        const std::uintptr_t start = object->dlpi_addr + segment.p_vaddr;
+        const std::uintptr_t begin = (start + page - 1) / page * page;
+        const std::uintptr_t end = (start + segment.p_filesz) / page * page;
+        void* const at = reinterpret_cast<void*>(begin);  // NOLINT(performance-no-int-to-ptr): so the loader has it.
+        if (begin < end && ::madvise(at, end - begin, MADV_DONTNEED) == 0)
+            *static_cast<std::size_t*>(bytes) += end - begin;
+    }
+    return 0;
 }
 
 bool environment_decides() {
@@ -96,11 +101,8 @@ void trim_heap() {
 std::size_t trim_process() {
     trim_heap();
     if (is_traced()) return 0;
-    const File maps = open_file("/proc/self/maps");
-    std::array<char, 4096> line{};
     std::size_t bytes = 0;
-    while (maps && std::fgets(line.data(), line.size(), maps.get()) != nullptr)
-        bytes += trim_mapping(line.data());
+    ::dl_iterate_phdr(trim_object, &bytes);
     return bytes;
 }
 

@@ -3,7 +3,7 @@
 // What a process gives back to the kernel, and when.
 //
 // A node's start (dynamic linking, keys, handshakes) touches far more code and heap than its life. Once, some seconds
-// after the start: malloc_trim() returns free heap to the kernel, and the pages of executable file mappings are
+// after the start: malloc_trim() returns free heap to the kernel, and the pages of code and constants are
 // unmapped (madvise(2), MADV_DONTNEED). They stay in the page cache, which all processes share, and those still used
 // come back by a minor fault each; what is resident afterwards is the working set. Writable and relocated mappings are
 // never touched. A traced process is left alone, since a debugger's breakpoints live in those pages.
@@ -42,8 +42,8 @@ void restart_with_huge_pages();
 // node, and a page fault for each page that is taken again.
 void trim_heap();
 
-// trim_heap(), and the code. How many bytes of mappings were offered; 0 when the process is traced or /proc is not
-// there.
+// trim_heap(), and code and constants. How many bytes of mappings were offered; 0 when the process is traced or /proc
+// is not there.
 std::size_t trim_process();
 
 }  // namespace grapevine::io
