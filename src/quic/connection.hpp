@@ -236,6 +236,7 @@ private:
     void write_echoes(PacketBatch& batch, base::TimePoint now);
     // Sends a PING in place of an echo that is overdue. True: nothing else has come either.
     bool misses_echo(base::TimePoint now);
+    [[nodiscard]] base::Duration idle_timeout() const;
     void set_keep_alive();
 
     // NAT traversal with iroh endpoints.

@@ -28,8 +28,7 @@ Echoes* Connection::echoes() {
 void Connection::probe(base::TimePoint now) {
     const bool measures = measuring_pings_ > 0;
     if (measures) --measuring_pings_;
-    const bool is_calm =
-        !waiting_since_ && !echo_due_ && !measures && now - last_received_ < shared_.config.idle_timeout * 3 / 10;
+    const bool is_calm = !waiting_since_ && !echo_due_ && !measures && now - last_received_ < idle_timeout() * 3 / 10;
     echo_wanted_ = is_calm && echoes() != nullptr && echoes_->may_ask();
     if (!echo_wanted_ || !echoes_->are_known()) ping();
 }
@@ -47,7 +46,7 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     }
     bytes_received_ += packet.payload.size();
     echoed_at_ = now;
-    const bool is_fresh = heard == Echoes::Heard::answer || now - last_received_ < shared_.config.idle_timeout / 3;
+    const bool is_fresh = heard == Echoes::Heard::answer || now - last_received_ < idle_timeout() / 3;
     if (is_fresh && !waiting_since_) acknowledged_at_ = now;
     if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
     if (!were_known) {
@@ -90,10 +89,19 @@ bool Connection::misses_echo(base::TimePoint now) {
     return last_heard() < echo_sent_;
 }
 
+// RFC 9000, section 10.1: the shorter of both ends' wishes.
+base::Duration Connection::idle_timeout() const {
+    const ngtcp2_transport_params* peer = ngtcp2_conn_get_remote_transport_params(conn_);
+    const ngtcp2_duration ours = to_native(shared_.config.idle_timeout);
+    if (peer == nullptr || peer->max_idle_timeout == 0 || peer->max_idle_timeout >= ours)
+        return shared_.config.idle_timeout;
+    return base::Duration(static_cast<base::Duration::rep>(peer->max_idle_timeout));
+}
+
 void Connection::set_keep_alive() {
     base::Duration after = shared_.config.keep_alive;
     if (after <= base::Duration::zero()) return ngtcp2_conn_set_keep_alive_timeout(conn_, UINT64_MAX);
-    if (echoes_ && echoes_->are_known()) after = std::max(after, shared_.config.idle_timeout / 2);
+    if (echoes_ && echoes_->are_known()) after = std::max(after, idle_timeout() / 2);
     ngtcp2_conn_set_keep_alive_timeout(conn_, to_native(after));
 }
 

@@ -62,6 +62,24 @@ TEST_F(SparingTest, MostProbesAreEchoesAndTheConnectionLasts) {
     EXPECT_TRUE(client.seen<PeerQuiet>().empty());
 }
 
+TEST(RareProbes, KeepAConnectionToAPeerWithAShorterIdleTimeout) {
+    World world;
+    Config patient = World::default_config();
+    patient.idle_timeout = 5min;
+    Config silent = World::default_config();
+    silent.keep_alive = 0s;
+    Host& client = world.add(patient);
+    Host& server = world.add(silent);
+    const ConnectionRef ours = client.dial(server);
+    ASSERT_TRUE(world.run([&] { return !server.seen<Connected>().empty(); }));
+    for (int probes = 0; probes < 30; ++probes) {
+        world.run_for(4s);
+        client.endpoint->probe(ours, world.now);
+    }
+    world.run_for(2min);
+    EXPECT_TRUE(client.seen<Closed>().empty());
+}
+
 TEST_F(SparingTest, APeerThatKnowsNoEchoesGetsPings) {
     drops_echoes = true;
     for (int second = 0; second < 20; ++second)

@@ -12,6 +12,8 @@ namespace {
 
 using base::Overloaded;
 
+constexpr int kProbesPerIdleTimeout = 30;  // As with the usual values of both.
+
 quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in,
                          decltype(quic::Config::source_of) source_of) {
     quic::Config quic = config.quic;
@@ -21,6 +23,8 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     quic.is_relayed = paths::is_relayed;
     if (config.mesh && quic.keep_alive > base::Duration::zero())  // Else it would come between two probes.
         quic.keep_alive = std::max(quic.keep_alive, config.mesh->probe_interval * 8 / 5);
+    if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Else no probe is an echo.
+        quic.idle_timeout = std::max(quic.idle_timeout, kProbesPerIdleTimeout * config.mesh->probe_interval);
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
     return quic;
