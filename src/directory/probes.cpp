@@ -135,8 +135,9 @@ void Probes::probe_at_random(const Table& table, const base::EndpointId& self,
 void Probes::postpone(base::TimePoint until) {
     open_.clear();
     if (mass_failure_ends_at()) deaths_until_ = std::max(deaths_until_, until);
-    for (auto* due : {&random_at_, &compare_at_})
-        if (*due) **due = std::max(**due, until);
+    if (compare_at_) compare_at_ = std::max(*compare_at_, until);
+    // Not at its end: all nodes that were late together would dial at once, and be late again.
+    if (random_at_ && *random_at_ < until) random_at_ = until + rng_.between({}, config_.probe_interval);
 }
 
 std::optional<base::TimePoint> Probes::next_deadline() const {

@@ -322,6 +322,17 @@ TEST(Upkeep, ANodeThatStaysLateStillDropsThoseWhoAreCutOff) {
     EXPECT_EQ(node.directory.size(), 3U);
 }
 
+TEST(Upkeep, RandomProbesThatWerePutOffDoNotAllComeWhenTheNodeIsOnTimeAgain) {
+    Chain node;
+    std::size_t at_once = 0;
+    for (TimePoint now = at(10s); now < at(2h); now += 6min) {
+        node.directory.set_late(now + 3min);
+        at_once += pick<ProbeMember>(node.live_until(now + 3min + 3s)).size();
+        EXPECT_FALSE(pick<ProbeMember>(node.live_until(now + 6min)).empty());
+    }
+    EXPECT_LT(at_once, 5U);
+}
+
 TEST(Upkeep, WhoHangsOnAMemberThatRefreshesStaysAsLongAsThatOne) {
     Chain node;
     node.hear(linked_digest(8, 1, {7}), at(10s));
