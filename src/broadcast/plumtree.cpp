@@ -113,6 +113,7 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now,
 // Answered even when the link is lazy already: then the sender does not know yet.
 void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
     ++quality_.duplicates;
+    if (holds_tree() && link(from) == LinkState::eager) return;
     if (!pulls()) set_link(from, LinkState::lazy, out);
     prune(from, out);
 }
@@ -162,6 +163,10 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     quality_.delivery_hop_moving += kHopWeight * (received.round.value - quality_.delivery_hop_moving);
     deliver(from, message, received, out);
     store_.insert(std::move(message), now);
+}
+
+bool Plumtree::holds_tree() const {
+    return slowness_ > config_.hold_tree_above && std::ranges::count(links_, LinkState::eager, &Link::state) > 0;
 }
 
 bool Plumtree::quiet_before(TimePoint now) const {
@@ -255,7 +260,8 @@ void Plumtree::announce(Link& link, const wire::Announcement& announcement, Time
     }
     link.queue.push_back(announcement);
     const bool is_busy = busy_until_ > now + config_.dispatch_timeout_busy;
-    if (!dispatch_at_) dispatch_at_ = now + (is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout);
+    const Duration usual = is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout;
+    if (!dispatch_at_) dispatch_at_ = now + std::max(usual, graft_delay() / 3);
 }
 
 void Plumtree::dispatch(Effects& out) {
@@ -300,6 +306,8 @@ void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoi
     if (pulls()) say_pulling(peer, out);
     for (const wire::Announcement& recent : store_.recent(config_.catch_up_age, kCatchUpMax, now))
         announce(links_.back(), recent, now);
+    if (!links_.back().queue.empty())  // However slow the mesh is: no tree brings these.
+        dispatch_at_ = std::min(*dispatch_at_, now + std::max(config_.dispatch_timeout, config_.dispatch_timeout_busy));
 }
 
 // Section 3.7: the failed neighbour goes, and with it what it announced.
@@ -319,10 +327,11 @@ void Plumtree::on_deadline(TimePoint now, Effects& out) {
 void Plumtree::graft_due(TimePoint now, Effects& out) {
     while (const auto due =
                missing_.pop_due(now - graft_delay(), now + config_.graft_timeout_2 + slowness_ - graft_delay())) {
-        if (!pulls()) set_link(due->announcer.peer, LinkState::eager, out);
+        const bool is_once = pulls() || (holds_tree() && link(due->announcer.peer) != LinkState::eager);
+        if (!is_once) set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);
-        if (pulls()) prune(due->announcer.peer, out);
+        if (is_once) prune(due->announcer.peer, out);
     }
 }
 

@@ -33,6 +33,10 @@
 //   for an announced one at once, and sends a Prune behind the Graft. Its own links then only say who wants its
 //   messages.
 // - Grafts wait longer while the mesh is slow (base/slowness.hpp): a missing message is probably on its way.
+//   Announcements are gathered for a third of that time.
+// - If it is slower than hold_tree_above, a node that has an eager link *holds the tree*: it asks for a missing message
+//   without keeping the link, and a duplicate makes no link lazy. So many messages are under way then that each
+//   would cut a cycle at another place, and each repair would make new cycles.
 // - An id that does not match its content is dropped and counted, its sender's link unchanged.
 // - Hop counts saturate. What would not fit a frame after the count grew is not forwarded, and counted.
 // - All tables are bounded; see the limits here, in message_store.hpp and in missing_messages.hpp.
@@ -79,6 +83,8 @@ struct Config {
     std::size_t eager_enough = 4;         // Ours: of at most 6 links; fewer saves duplicates but costs hops.
     Duration catch_up_age = 5s;           // Ours: a new neighbour is told of messages up to this old.
     std::size_t newcomer_fetches_max = kCatchUpMax;
+    // Ours. Only for a topic whose traffic ebbs by itself: where all links are still eager, they stay so meanwhile.
+    Duration hold_tree_above = Duration::max();
     Duration message_retention = 30s;                         // iroh.
     Duration id_retention = 90s;                              // iroh.
     std::size_t message_bytes_max = wire::kGossipMessageMax;  // A body sent is smaller than this (iroh's rule).
@@ -211,6 +217,7 @@ private:
     void on_duplicate(const EndpointId& from, Effects& out);
     void accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out);
     [[nodiscard]] Duration graft_delay() const { return pulls() ? Duration{} : slowness_; }
+    [[nodiscard]] bool holds_tree() const;
     [[nodiscard]] bool quiet_before(TimePoint now) const;
     [[nodiscard]] bool has_enough_eager() const;
     void optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken, Effects& out);

@@ -359,6 +359,38 @@ TEST_F(PlumtreeTest, AGraftWaitsLongerWhileTheMeshIsSlow) {
     EXPECT_EQ(deadline(1120ms), Effects{send(1, wire::Graft{id_of("a"), Round{0}})});
 }
 
+TEST_F(PlumtreeTest, ASlowMeshGathersAnnouncementsForLonger) {
+    make();
+    up({1, 2});
+    receive(2, wire::Prune{});
+    tree_->set_slowness(3s);
+    receive(1, gossip("a", 0));
+    EXPECT_EQ(tree_->next_deadline(), at(1s));
+}
+
+TEST_F(PlumtreeTest, AVerySlowMeshHoldsItsTreeUnlessTheNodeIsOutOfIt) {
+    Config config;
+    config.hold_tree_above = 1s;
+    make(config);
+    up({1, 2});
+    receive(2, wire::Prune{});
+    tree_->set_slowness(2s);
+    receive(2, wire::IHave{{{id_of("a"), Round{0}}}});
+    EXPECT_EQ(deadline(2120ms), (Effects{send(2, wire::Graft{id_of("a"), Round{0}}), send(2, wire::Prune{})}));
+    receive(2, gossip("a", 0), 3s);
+    EXPECT_EQ(receive(1, gossip("a", 0), 3s), Effects{});
+    EXPECT_EQ(tree_->link(peer(1)), LinkState::eager);
+    EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
+
+    receive(1, wire::Prune{}, 4s);
+    receive(2, wire::IHave{{{id_of("b"), Round{0}}}}, 4s);
+    deadline(6120ms);
+    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
+    tree_->set_slowness(1s);
+    receive(2, gossip("a", 0), 7s);
+    EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
+}
+
 TEST_F(PlumtreeTest, OnlyANewcomerPassesOverALongPast) {
     Config config;
     config.newcomer_fetches_max = 1;

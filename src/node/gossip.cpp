@@ -14,6 +14,8 @@ constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kOwnDispatchBusy = std::chrono::milliseconds(50);
 // A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
 constexpr int kMeshShufflesRarer = 10;
+// Timers are 50 ms late then. Our own choice.
+constexpr base::Duration kMeshHoldsTreeAbove = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -42,6 +44,7 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
             config.membership.growth = membership::Growth::by_owner;
             config.membership.shuffle_interval *= kMeshShufflesRarer;
             config.broadcast.pull.is_allowed = false;
+            config.broadcast.hold_tree_above = kMeshHoldsTreeAbove;
             config.broadcast.newcomer_fetches_max = kNewcomerFetchesMax;
         }
         it = topics_
