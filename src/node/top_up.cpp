@@ -13,6 +13,10 @@ namespace {
 constexpr base::Duration kJoinPausePerMember = std::chrono::milliseconds(10);
 constexpr base::Duration kJoinPauseMax = std::chrono::seconds(2);
 constexpr base::Duration kSpreadPerMember = std::chrono::milliseconds(4);
+constexpr base::Duration kHurry = std::chrono::seconds(7);  // The soonest that a large mesh is told of a gain.
+// Between two requests of rule 4. All nodes ask then, and who asks faster than it is asked ends with too many links.
+constexpr base::Duration kPacePerMember = std::chrono::microseconds(700);
+constexpr base::Duration kPaceMax = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -40,9 +44,16 @@ void TopUp::on_member_added(std::size_t members, base::TimePoint now) {
 }
 
 void TopUp::on_slowness(base::Duration slowness, base::TimePoint now) {
-    if (!due_ || now < *due_ || slowness <= kTopUpAgainMin) return;
+    if (!due_ || now < *due_ || slowness <= kTopUpAgainMin || now < hurry_until_) return;
     const base::TimePoint later = now + std::chrono::duration_cast<base::Duration>(slowness * (1 + 2 * pause_share_));
     due_ = slowness == base::Slowness::kMax && !has_lost_ ? later : std::min(later, short_since_ + patience_);
+}
+
+void TopUp::on_member_gained(std::size_t members, base::TimePoint now) {
+    if (!due_ || has_lost_ || now < joins_until_) return;
+    hurry_until_ = now + kHurry;
+    const base::Duration pace = std::min(kPacePerMember * static_cast<std::int64_t>(members), kPaceMax);
+    due_ = now + std::max(kTopUpAfterGain, std::chrono::duration_cast<base::Duration>(pace * (0.5 + pause_share_)));
 }
 
 std::optional<std::uint32_t> TopUp::take_turn(base::TimePoint now) {

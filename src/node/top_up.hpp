@@ -10,6 +10,9 @@
 //     its digests travel on a bare tree. The node waits for `patience` at most.
 //  3. It also waits while the mesh is slow (base/slowness.hpp), since each request costs a handshake: for `patience`,
 //     and a newcomer for as long as it is overloaded.
+//  4. But a newcomer goes on if a known member has just become its neighbour. It then owes the mesh a digest, which
+//     costs more than all its handshakes, and that one can name all its neighbours. So one wave of digests follows a
+//     mass join.
 
 #include <cstddef>
 #include <cstdint>
@@ -35,6 +38,8 @@ public:
     void on_member_added(std::size_t members, base::TimePoint now);
     // Rule 3.
     void on_slowness(base::Duration slowness, base::TimePoint now);
+    // Rule 4. After set_neighbors().
+    void on_member_gained(std::size_t members, base::TimePoint now);
     // If somebody is to be asked now: how many were asked in vain before.
     std::optional<std::uint32_t> take_turn(base::TimePoint now);
     void on_asked() { ++asked_; }  // In that turn: there was somebody to ask.
@@ -47,8 +52,9 @@ private:
     std::optional<base::TimePoint> due_;  // Absent without neighbours, and with enough.
     base::TimePoint short_since_;
     base::TimePoint joins_until_ = base::TimePoint::min();  // A leaky bucket.
-    std::uint32_t turns_ = 0, asked_ = 0;                   // Since the neighbours have changed.
-    bool has_lost_ = false;                                 // A neighbour, since it had enough.
+    base::TimePoint hurry_until_ = base::TimePoint::min();
+    std::uint32_t turns_ = 0, asked_ = 0;  // Since the neighbours have changed.
+    bool has_lost_ = false;                // A neighbour, since it had enough.
 };
 
 }  // namespace grapevine::node

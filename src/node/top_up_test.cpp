@@ -53,5 +53,26 @@ TEST_F(TopUpTest, OnlyOverloadPutsItOffBeyondItsPatience) {  // Rule 3.
     EXPECT_TRUE(top_up.take_turn(at(40s)));
 }
 
+TEST_F(TopUpTest, ANewcomerThatIsAskedGoesOnThoughItIsOverloaded) {  // Rule 4.
+    top_up.set_neighbors(1, at(0s));
+    top_up.on_slowness(base::Slowness::kMax, at(30s));
+    top_up.set_neighbors(2, at(31s));
+    top_up.on_member_gained(1000, at(31s));
+    EXPECT_FALSE(top_up.take_turn(at(31300ms)));
+    top_up.on_slowness(base::Slowness::kMax, at(32100ms));
+    EXPECT_TRUE(top_up.take_turn(at(32100ms)));
+    top_up.on_slowness(base::Slowness::kMax, at(40s));
+    EXPECT_FALSE(top_up.take_turn(at(40s)));
+}
+
+TEST_F(TopUpTest, AGainDoesNotEndTheWaitForAMassJoin) {
+    top_up.set_neighbors(1, at(0s));
+    for (int joins = 0; joins < 100; ++joins)
+        top_up.on_member_added(500, at(0s));
+    top_up.set_neighbors(2, at(0s));
+    top_up.on_member_gained(500, at(0s));
+    EXPECT_FALSE(top_up.take_turn(at(1900ms)));
+}
+
 }  // namespace
 }  // namespace grapevine::node
