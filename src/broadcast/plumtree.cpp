@@ -95,7 +95,7 @@ void Plumtree::on_message(const EndpointId& from, wire::BroadcastMessage message
 void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now, Effects& out) {
     // The look-up comes before the hash: duplicates are common and cheap to know.
     if (store_.seen(message.id, now)) {
-        on_duplicate(from, out);
+        on_duplicate(from, now, out);
         return;
     }
     if (id_of(message.content) != message.id) {
@@ -111,9 +111,9 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now,
 }
 
 // Answered even when the link is lazy already: then the sender does not know yet.
-void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
+void Plumtree::on_duplicate(const EndpointId& from, TimePoint now, Effects& out) {
     ++quality_.duplicates;
-    if (holds_tree() && link(from) == LinkState::eager) return;
+    if (holds_tree(now) && link(from) == LinkState::eager) return;
     if (!pulls()) set_link(from, LinkState::lazy, out);
     prune(from, out);
 }
@@ -156,6 +156,7 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     accepted_at_ = now;
     const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
     busy_until_ = std::min(std::max(busy_until_, now) + share, now + 4 * config_.dispatch_timeout_busy);
+    crowded_until_ = std::min(std::max(crowded_until_, now) + kCrowdPerMessage, now + 2 * kCrowd * kCrowdPerMessage);
 
     ++quality_.deliveries;
     quality_.delivery_hop = received.round.value;
@@ -165,8 +166,9 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     store_.insert(std::move(message), now);
 }
 
-bool Plumtree::holds_tree() const {
-    return slowness_ > config_.hold_tree_above && std::ranges::count(links_, LinkState::eager, &Link::state) > 0;
+bool Plumtree::holds_tree(TimePoint now) const {
+    return slowness_ > config_.hold_tree_above && crowded_until_ > now + kCrowd * kCrowdPerMessage &&
+           std::ranges::count(links_, LinkState::eager, &Link::state) > 0;
 }
 
 bool Plumtree::quiet_before(TimePoint now) const {
@@ -261,7 +263,7 @@ void Plumtree::announce(Link& link, const wire::Announcement& announcement, Time
     link.queue.push_back(announcement);
     const bool is_busy = busy_until_ > now + config_.dispatch_timeout_busy;
     const Duration usual = is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout;
-    if (!dispatch_at_) dispatch_at_ = now + std::max(usual, graft_delay() / 3);
+    if (!dispatch_at_) dispatch_at_ = now + (holds_tree(now) ? std::max(usual, slowness_ / 3) : usual);
 }
 
 void Plumtree::dispatch(Effects& out) {
@@ -327,7 +329,7 @@ void Plumtree::on_deadline(TimePoint now, Effects& out) {
 void Plumtree::graft_due(TimePoint now, Effects& out) {
     while (const auto due =
                missing_.pop_due(now - graft_delay(), now + config_.graft_timeout_2 + slowness_ - graft_delay())) {
-        const bool is_once = pulls() || (holds_tree() && link(due->announcer.peer) != LinkState::eager);
+        const bool is_once = pulls() || (holds_tree(now) && link(due->announcer.peer) != LinkState::eager);
         if (!is_once) set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);

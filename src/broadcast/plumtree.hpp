@@ -33,10 +33,9 @@
 //   for an announced one at once, and sends a Prune behind the Graft. Its own links then only say who wants its
 //   messages.
 // - Grafts wait longer while the mesh is slow (base/slowness.hpp): a missing message is probably on its way.
-//   Announcements are gathered for a third of that time.
-// - If it is slower than hold_tree_above, a node that has an eager link *holds the tree*: it asks for a missing message
-//   without keeping the link, and a duplicate makes no link lazy. So many messages are under way then that each
-//   would cut a cycle at another place, and each repair would make new cycles.
+// - If it is slower than hold_tree_above and crowded with messages, a node that has an eager link *holds the tree*: it
+//   asks for a missing message without keeping the link, a duplicate makes no link lazy, and announcements are gathered
+//   for a third of the slowness. Else each message would cut a cycle at another place, and each repair make new cycles.
 // - An id that does not match its content is dropped and counted, its sender's link unchanged.
 // - Hop counts saturate. What would not fit a frame after the count grew is not forwarded, and counted.
 // - All tables are bounded; see the limits here, in message_store.hpp and in missing_messages.hpp.
@@ -65,6 +64,9 @@ using namespace std::chrono_literals;
 inline constexpr std::size_t kLazyQueueMax = 1024;
 // Messages that a new neighbour is told of, the latest ones; as many as fill one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
+// A topic is crowded while it has had kCrowd messages more than one in each kCrowdPerMessage. Our own choice.
+inline constexpr int kCrowd = 12;
+inline constexpr Duration kCrowdPerMessage = 250ms;
 
 struct Config {
     // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
@@ -214,10 +216,10 @@ private:
     void on(const EndpointId& from, wire::Graft&& message, TimePoint now, Effects& out);
     void on(const EndpointId& from, wire::IHave&& message, TimePoint now, Effects& out);
 
-    void on_duplicate(const EndpointId& from, Effects& out);
+    void on_duplicate(const EndpointId& from, TimePoint now, Effects& out);
     void accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out);
     [[nodiscard]] Duration graft_delay() const { return pulls() ? Duration{} : slowness_; }
-    [[nodiscard]] bool holds_tree() const;
+    [[nodiscard]] bool holds_tree(TimePoint now) const;
     [[nodiscard]] bool quiet_before(TimePoint now) const;
     [[nodiscard]] bool has_enough_eager() const;
     void optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken, Effects& out);
@@ -242,8 +244,9 @@ private:
     PullPolicy pull_;
     std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
     std::optional<TimePoint> dispatch_at_;
-    TimePoint busy_until_ = TimePoint::min();  // A leaky bucket of messages.
-    std::optional<TimePoint> accepted_at_;     // The latest first copy of a swarm message.
+    TimePoint busy_until_ = TimePoint::min();     // A leaky bucket of messages.
+    TimePoint crowded_until_ = TimePoint::min();  // A leaky bucket.
+    std::optional<TimePoint> accepted_at_;        // The latest first copy of a swarm message.
     Duration slowness_{};
     Quality quality_;
     Counters counters_;

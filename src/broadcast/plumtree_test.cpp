@@ -359,36 +359,56 @@ TEST_F(PlumtreeTest, AGraftWaitsLongerWhileTheMeshIsSlow) {
     EXPECT_EQ(deadline(1120ms), Effects{send(1, wire::Graft{id_of("a"), Round{0}})});
 }
 
-TEST_F(PlumtreeTest, ASlowMeshGathersAnnouncementsForLonger) {
-    make();
-    up({1, 2});
-    receive(2, wire::Prune{});
-    tree_->set_slowness(3s);
-    receive(1, gossip("a", 0));
-    EXPECT_EQ(tree_->next_deadline(), at(1s));
-}
+// Very slow and crowded until 3 s. Peer 1 is eager, 2 is lazy.
+struct HeldTreeTest : PlumtreeTest {
+    void crowd(Duration hold_tree_above = 1s) {
+        Config config;
+        config.hold_tree_above = hold_tree_above;
+        make(config);
+        up({1, 2});
+        receive(2, wire::Prune{});
+        for (int i = 0; i < 2 * kCrowd; ++i)
+            receive(1, gossip(std::to_string(i), 0));
+        deadline(5ms);
+        tree_->set_slowness(1500ms);
+        receive(2, wire::IHave{{{id_of("a"), Round{0}}}}, 5ms);
+    }
+};
 
-TEST_F(PlumtreeTest, AVerySlowMeshHoldsItsTreeUnlessTheNodeIsOutOfIt) {
-    Config config;
-    config.hold_tree_above = 1s;
-    make(config);
-    up({1, 2});
-    receive(2, wire::Prune{});
-    tree_->set_slowness(2s);
-    receive(2, wire::IHave{{{id_of("a"), Round{0}}}});
-    EXPECT_EQ(deadline(2120ms), (Effects{send(2, wire::Graft{id_of("a"), Round{0}}), send(2, wire::Prune{})}));
-    receive(2, gossip("a", 0), 3s);
-    EXPECT_EQ(receive(1, gossip("a", 0), 3s), Effects{});
+TEST_F(HeldTreeTest, FetchesAndChangesNoLink) {
+    crowd();
+    EXPECT_EQ(deadline(1625ms), (Effects{send(2, wire::Graft{id_of("a"), Round{0}}), send(2, wire::Prune{})}));
+    receive(2, gossip("a", 0), 2s);
+    EXPECT_EQ(receive(1, gossip("a", 0), 2s), Effects{});
     EXPECT_EQ(tree_->link(peer(1)), LinkState::eager);
     EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
+}
 
-    receive(1, wire::Prune{}, 4s);
-    receive(2, wire::IHave{{{id_of("b"), Round{0}}}}, 4s);
-    deadline(6120ms);
+TEST_F(HeldTreeTest, GathersAnnouncementsForLonger) {
+    crowd();
+    receive(1, gossip("b", 0), 1s);
+    EXPECT_EQ(tree_->next_deadline(), at(1500ms));
+}
+
+TEST_F(HeldTreeTest, IsRepairedOnceTheCrowdHasGone) {
+    crowd();
+    deadline(3s);
     EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
-    tree_->set_slowness(1s);
-    receive(2, gossip("a", 0), 7s);
-    EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
+}
+
+TEST_F(HeldTreeTest, TakesInANodeThatIsOutOfIt) {
+    crowd();
+    receive(1, wire::Prune{}, 1s);
+    deadline(1625ms);
+    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
+}
+
+TEST_F(HeldTreeTest, IsNotThatOfAnApplication) {
+    crowd(Config{}.hold_tree_above);
+    receive(1, gossip("b", 0), 1s);
+    EXPECT_EQ(tree_->next_deadline(), at(1005ms));
+    deadline(1625ms);
+    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
 }
 
 TEST_F(PlumtreeTest, OnlyANewcomerPassesOverALongPast) {

@@ -140,7 +140,8 @@ void Node::Impl::on_neighbor_up(const base::TopicId& topic, const base::Endpoint
     mesh_->remembered.forget(peer);
     work_.tell(MeshNeighborChanged{NeighborChange::up, peer});
     update_neighbors();
-    if (mesh_->directory.find(peer) != nullptr) mesh_->top_up.on_member_gained(mesh_->directory.size(), now_);
+    if (mesh_->directory.size() > directory::kSmallMeshMax && mesh_->directory.find(peer) != nullptr)
+        mesh_->top_up.on_member_gained(mesh_->directory.size(), now_);
     using enum DirectoryExchanges::Company;
     using enum DirectoryExchanges::Reach;
     const bool is_alone = mesh_neighbors().size() == 1;

@@ -10,9 +10,9 @@
 //     its digests travel on a bare tree. The node waits for `patience` at most.
 //  3. It also waits while the mesh is slow (base/slowness.hpp), since each request costs a handshake: for `patience`,
 //     and a newcomer for as long as it is overloaded.
-//  4. But a newcomer goes on if a known member has just become its neighbour. It then owes the mesh a digest, which
-//     costs more than all its handshakes, and that one can name all its neighbours. So one wave of digests follows a
-//     mass join.
+//  4. But in a large mesh, a newcomer that gains a known member as a neighbour goes on, at a pace that falls with the
+//     size. It then owes the mesh a digest, which costs more than all its handshakes, and that one can name all its
+//     neighbours. So one wave of digests follows a mass join.
 
 #include <cstddef>
 #include <cstdint>

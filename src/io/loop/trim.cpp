@@ -2,18 +2,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
+#include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <memory>
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include <link.h>
 #include <malloc.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
@@ -43,19 +43,24 @@ bool is_traced() {
     return true;  // Not known: touch nothing.
 }
 
-// What is not writable in a program or library is as in its file. Only whole pages: a segment may share its ends.
-int trim_object(dl_phdr_info* object, std::size_t /*size*/, void* bytes) {
-    const auto page = static_cast<std::uintptr_t>(::getpagesize());
-    for (const auto& segment : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
-        if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
-        const std::uintptr_t start = object->dlpi_addr + segment.p_vaddr;
-        const std::uintptr_t begin = (start + page - 1) / page * page;
-        const std::uintptr_t end = (start + segment.p_filesz) / page * page;
-        void* const at = reinterpret_cast<void*>(begin);  // NOLINT(performance-no-int-to-ptr): so the loader has it.
-        if (begin < end && ::madvise(at, end - begin, MADV_DONTNEED) == 0)
-            *static_cast<std::size_t*>(bytes) += end - begin;
-    }
-    return 0;
+struct Mapping {
+    std::uintptr_t begin = 0, end = 0;
+    bool is_constant_file = false;  // Private, not writable, and of a file.
+};
+
+// The first line about a mapping in /proc/self/smaps.
+std::optional<Mapping> parse_mapping(const char* line) {
+    Mapping mapping;
+    std::array<char, 8> mode{};
+    if (std::sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %7s", &mapping.begin, &mapping.end, mode.data()) != 3) return {};
+    mapping.is_constant_file = mode[0] == 'r' && mode[1] == '-' && mode[3] == 'p' && std::strchr(line, '/') != nullptr;
+    return mapping;
+}
+
+std::size_t unmap_pages(const Mapping& mapping) {
+    const std::size_t bytes = mapping.end - mapping.begin;
+    void* const at = reinterpret_cast<void*>(mapping.begin);  // NOLINT(performance-no-int-to-ptr): read from a text.
+    return ::madvise(at, bytes, MADV_DONTNEED) == 0 ? bytes : 0;
 }
 
 bool environment_decides() {
@@ -101,8 +106,18 @@ void trim_heap() {
 std::size_t trim_process() {
     trim_heap();
     if (is_traced()) return 0;
+    const File maps = open_file("/proc/self/smaps");
+    std::array<char, 4096> line{};
     std::size_t bytes = 0;
-    ::dl_iterate_phdr(trim_object, &bytes);
+    Mapping mapping;
+    while (maps && std::fgets(line.data(), line.size(), maps.get()) != nullptr) {
+        // Pages that differ from the file, by a relocation or a breakpoint, count as anonymous.
+        if (std::size_t changed = 0; std::sscanf(line.data(), "Anonymous: %zu", &changed) == 1) {
+            if (std::exchange(mapping.is_constant_file, false) && changed == 0) bytes += unmap_pages(mapping);
+        } else if (const auto next = parse_mapping(line.data())) {
+            mapping = *next;
+        }
+    }
     return bytes;
 }
 

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 #include <malloc.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -98,6 +99,19 @@ TEST(Trim, LessIsResidentAndTheProcessGoesOn) {
     if (offered == 0) GTEST_SKIP() << "traced, or without /proc";
     EXPECT_LT(resident_pages(), before);
     EXPECT_GT(trim_process(), 0U);
+}
+
+TEST(Trim, AConstantPageThatDiffersFromItsFileStays) {
+    std::FILE* file = std::tmpfile();
+    ASSERT_EQ(::ftruncate(::fileno(file), 4096), 0);
+    void* page = ::mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE, ::fileno(file), 0);
+    ASSERT_NE(page, MAP_FAILED);
+    *static_cast<volatile char*>(page) = 'x';
+    ASSERT_EQ(::mprotect(page, 4096, PROT_READ), 0);
+    trim_process();
+    EXPECT_EQ(*static_cast<volatile char*>(page), 'x');
+    ::munmap(page, 4096);
+    std::fclose(file);
 }
 
 }  // namespace
