@@ -34,6 +34,17 @@ def commands_reach_the_nodes(home):
         assert up.end(signal.SIGTERM, 20) == 0, up.errors()
 
 
+def a_node_of_another_process_leaves_them_converged(home):
+    with cli.Program(home, "up", "--in-process", "8", "--no-console", "--data-dir", home / "up") as up:
+        assert "converged in" in up.line(60)
+        gateway = ("--data-dir", home / "up/mesh1/gateway-1")
+        seed = json.loads(cli.run(home, "status", "--json", *gateway)[1])["ticket"]
+        with cli.Program(home, "node", "--mesh", "mesh1", "--type", "broker", "--bind", "127.0.0.1:0", "--seed", seed,
+                         "--data-dir", home / "guest"):
+            cli.wait_until(lambda: len(json.loads(cli.run(home, "ls", "--json", *gateway)[1])["nodes"]) == 9, 30, "it joins")
+            assert "converged in" in up.line(90), "in the line that tells what they cost when idle"
+
+
 def a_console_shows_them(home):
     with cli.Program(home, "up", "--in-process", "40", "--meshes", "2", "--json", "--console", "127.0.0.1:0") as up:
         cli.wait_until(lambda: "console  http" in up.errors(), 60, "the link is told")
@@ -63,5 +74,6 @@ def what_does_not_fit_is_refused(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([converges_and_ends, commands_reach_the_nodes, a_console_shows_them,
-                       many_nodes_run_with_huge_pages_in_the_same_process, what_does_not_fit_is_refused]))
+    sys.exit(cli.main([converges_and_ends, commands_reach_the_nodes, a_node_of_another_process_leaves_them_converged,
+                       a_console_shows_them, many_nodes_run_with_huge_pages_in_the_same_process,
+                       what_does_not_fit_is_refused]))

@@ -117,18 +117,40 @@ private:
             error_ = serves.error().message;
             return;
         }
+        const std::scoped_lock lock(cluster_.mutex_);
+        cluster_.ids_.emplace((*node)->id());
         joining_.push_back(members_.size());
         members_.push_back({place, std::move(*node)});
     }
 
+    // Counting is cheap. Only a directory that has too many members is searched for guests.
+    bool knows_all(const Member& member, std::set<base::EndpointId>& guests_seen) {
+        const node::Node& core = member.core();
+        const auto own_members = [&] {
+            std::size_t members = core.directory_size() - core.members_of_type(node::kConsoleType);
+            for (const base::EndpointId& guest : guests_) {
+                if (!core.is_member(guest)) continue;
+                guests_seen.insert(guest);
+                --members;
+            }
+            return members;
+        };
+        const std::size_t size = cluster_.plan_.size_of(member.place.mesh);
+        if (const std::size_t members = own_members(); members <= size) return members == size;
+        const std::scoped_lock lock(cluster_.mutex_);
+        for (const auto& row : core.directory(loop_.runtime().now()))
+            if (row.type != node::kConsoleType && !cluster_.ids_.contains(row.id.hex())) guests_.insert(row.id);
+        return own_members() == size;
+    }
+
     void count() {
         InProcessStatus status{.started = members_.size(), .error = error_};
+        std::set<base::EndpointId> guests_seen;
         for (const Member& member : members_) {
-            const node::Node& core = member.core();
-            const std::size_t members = core.directory_size() - core.members_of_type(node::kConsoleType);
-            if (members == cluster_.plan_.size_of(member.place.mesh)) ++status.whole;
-            if (core.lateness(loop_.runtime().now())) ++status.overloaded;
+            if (knows_all(member, guests_seen)) ++status.whole;
+            if (member.core().lateness(loop_.runtime().now())) ++status.overloaded;
         }
+        guests_ = std::move(guests_seen);
         const bool is_whole = waiting_.empty() && status.whole == members_.size();
         const auto count_again = kCountWhileBroken * static_cast<std::int64_t>(1 + members_.size() / 1000);
         loop_.after(is_whole ? kCountWhileWhole : count_again, [this] { count(); });
@@ -141,7 +163,8 @@ private:
     Loop loop_;
     std::vector<Places> waiting_;
     std::vector<Member> members_;
-    std::vector<std::size_t> joining_;  // Indexes of members.
+    std::vector<std::size_t> joining_;   // Indexes of members.
+    std::set<base::EndpointId> guests_;  // Nodes of other processes that a member lists, but for consoles.
     base::TimePoint stepped_at_ = loop_.runtime().now();
     base::TimePoint calm_at_;  // No node starts before.
     std::string error_;

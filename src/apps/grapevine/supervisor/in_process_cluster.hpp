@@ -16,6 +16,7 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ namespace grapevine::apps {
 
 struct InProcessStatus {
     std::size_t started = 0;
-    std::size_t whole = 0;       // Nodes whose directory has as many members as their mesh; consoles do not count.
+    std::size_t whole = 0;       // Nodes that list all of their mesh; nodes of other processes do not count.
     std::size_t overloaded = 0;  // Nodes whose probes are late.
     std::string seed{};          // A ticket of the first mesh, as soon as there is one.
     std::string error{};         // Why a node did not start.
@@ -52,9 +53,10 @@ private:
     const InProcessPlan plan_;
     const std::filesystem::path root_;
     const std::chrono::seconds probe_interval_;
-    mutable std::mutex mutex_;                       // For the three below.
+    mutable std::mutex mutex_;                       // For the four below.
     std::vector<std::vector<std::string>> tickets_;  // By mesh: of nodes that have joined.
     std::vector<std::string> gateways_;              // The first of each mesh.
+    std::set<std::string> ids_;                      // Of all nodes.
     std::vector<InProcessStatus> statuses_;          // By worker.
     std::vector<std::unique_ptr<Worker>> workers_;
 };
