@@ -156,7 +156,8 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     accepted_at_ = now;
     const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
     busy_until_ = std::min(std::max(busy_until_, now) + share, now + 4 * config_.dispatch_timeout_busy);
-    crowded_until_ = std::min(std::max(crowded_until_, now) + kCrowdPerMessage, now + 2 * kCrowd * kCrowdPerMessage);
+    // It outlasts the pauses of a slow mesh, which are just when grafts fall due.
+    crowded_until_ = std::min(std::max(crowded_until_, now) + kCrowdPerMessage, now + 5 * kCrowd * kCrowdPerMessage);
 
     ++quality_.deliveries;
     quality_.delivery_hop = received.round.value;

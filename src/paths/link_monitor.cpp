@@ -74,7 +74,9 @@ void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::TimePoi
         link.probe->verdict_at = std::max(link.probe->verdict_at, patient);
         if (now < patient) return;
     }
-    const bool is_late = now < late_until_ && now - link.heard_at < config_.silence_max + config_.period * 3 / 2;
+    // A probe and its answer each wait for a turn of both ends, which may be as late as this one.
+    const base::Duration excused = std::max(config_.silence_max + config_.period * 3 / 2, 4 * lag_);
+    const bool is_late = now < late_until_ && now - link.heard_at < excused;
     if (is_late || now - link.probe->verdict_at > config_.stall_max) {
         ++counters_.stalls;
         probe(peer, link, now, config_.verdict, SilenceCause::silent, out);

@@ -134,6 +134,16 @@ TEST(LinkMonitor, WhileItsTicksAreLateAPeerIsSilentOnlyAfterTenSeconds) {
     EXPECT_EQ(m.deadline(at(10300ms)).front(), LinkEffect(Silent{id(1), 10300ms, SilenceCause::silent}));
 }
 
+TEST(LinkMonitor, AProcessWhoseTurnsTakeLongerThanThatExcusesFourOfThem) {
+    Monitor m;
+    m.monitor.link_up(id(1), at(0s));
+    for (int second = 1; second < 24; ++second) {
+        m.monitor.on_timer_lag(6s, at(1s * second));
+        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
+    }
+    EXPECT_EQ(m.deadline(at(24s)).front(), LinkEffect(Silent{id(1), 24s, SilenceCause::silent}));
+}
+
 TEST(LinkMonitor, ASlowLinkGetsSixRoundTrips) {
     Monitor m({.rtt_of = [](const auto&) { return 400ms; }});
     m.monitor.link_up(id(1), at(0s));
@@ -150,7 +160,9 @@ TEST(LinkMonitor, AStallOfThisProcessIsNotTheirSilence) {
     EXPECT_EQ(m.deadline(at(100s)), (LinkEffects{Probe{id(1)}}));
     EXPECT_EQ(m.monitor.counters().stalls, 1U);
     EXPECT_EQ(m.monitor.next_deadline(), at(101s));
-    EXPECT_EQ(m.deadline(at(101s)).front(), LinkEffect(Silent{id(1), 101s, SilenceCause::silent}));
+    for (int second = 101; second < 105; ++second)  // While it counts as late.
+        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
+    EXPECT_EQ(m.deadline(at(105s)).front(), LinkEffect(Silent{id(1), 105s, SilenceCause::silent}));
 }
 
 TEST(LinkMonitor, IsBounded) {
