@@ -47,5 +47,7 @@ endforeach()
 foreach(name IN ITEMS console_pages faults nat_mesh console_churn console ledger supervisor chaos chaos_kernel discovery)
     set_tests_properties(tests_${name} PROPERTIES COST 100)
 endforeach()
+# Four minutes alone, and up to ten beside other tests. Each of its parts has a deadline of its own.
+set_tests_properties(tests_console_pages PROPERTIES TIMEOUT 1500)
 # They measure.
 set_tests_properties(tests_bench PROPERTIES RUN_SERIAL ON)

@@ -26,7 +26,7 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 
-const DEADLINE_MS = 540_000; // Of all of it: what hangs fails, and leaves no browser behind.
+const DEADLINE_MS = 420_000; // Of each part: one that hangs ends the run, and leaves no browser behind.
 
 const browser = await launch();
 const failed = [];
@@ -53,13 +53,13 @@ async function run(name, part) {
   await context.close();
 }
 
-async function all() {
-  for (const [name, part] of Object.entries(parts))
-    if (wanted.length === 0 || wanted.includes(name)) await run(name, part);
+for (const [name, part] of Object.entries(parts)) {
+  if (wanted.length > 0 && !wanted.includes(name)) continue;
+  const late = new Promise((resolve) => setTimeout(resolve, DEADLINE_MS, 'late').unref());
+  if ((await Promise.race([run(name, part), late])) !== 'late') continue;
+  failed.push(`${name} did not end within ${DEADLINE_MS / 1000} s`);
+  break;
 }
-
-const late = new Promise((resolve) => setTimeout(resolve, DEADLINE_MS, 'late').unref());
-if ((await Promise.race([all(), late])) === 'late') failed.push(`all of it within ${DEADLINE_MS / 1000} s`);
 await browser.close();
 console.log(failed.length > 0 ? `failed: ${failed.join(', ')}` : 'all parts passed');
 process.exit(failed.length > 0 ? 1 : 0);
