@@ -69,6 +69,10 @@ private:
         Primitive primitive;
         std::optional<base::Duration> after{};
     };
+    [[nodiscard]] base::Duration limit_of(const Watched& watched) const {
+        const PrimitiveSpec& rules = spec(watched.primitive);
+        return rules.notice.within + (rules.evidence == Evidence::gone ? excused_ : base::Duration{});
+    }
     static Notice notice_of(const Watched& watched) {
         const Question& question = watched.detector.question();
         return {question.observer, question.subject, watched.primitive, watched.after};
@@ -110,6 +114,7 @@ private:
     std::vector<Watched> detectors_;
     std::vector<std::string> nearby_;
     base::TimePoint began_{};
+    base::Duration excused_{};  // Rule 7.
     bool is_judged_ = false;
     TrialResult result_;
 };
@@ -213,6 +218,11 @@ void Trial::look() {
         if (node.is_running && (options_.deed == Deed::nothing || !is_silent(node.name)))
             if (auto view = cluster_.ask(node.name)) views.emplace(node.name, std::move(*view));
     check_losses(views);
+    const auto is_overloaded = [](const auto& item) {
+        return std::ranges::count(item.second.issues, "overloaded") > 0;
+    };
+    if (options_.deed == Deed::apply && std::ranges::any_of(views, is_overloaded))
+        excused_ = std::min(cluster_.now() - began_, kOverloadExcused);
     std::vector<Pair> pairs;
     std::vector<Watched*> asking;
     const auto note = [&](Watched& watched, const View& view, const Contact* contact) {
@@ -243,7 +253,7 @@ std::string Trial::late() const {
     std::string names;
     std::size_t count = 0;
     for (const Watched& watched : detectors_) {
-        if (watched.after && *watched.after <= spec(watched.primitive).notice.within) continue;
+        if (watched.after && *watched.after <= limit_of(watched)) continue;
         const Question& question = watched.detector.question();
         if (++count <= kNamesMax)
             names += (names.empty() ? "" : ", ") + question.observer + " (of " + question.subject + ")";
@@ -253,12 +263,10 @@ std::string Trial::late() const {
 }
 
 void Trial::watch() {
-    base::Duration limit{};
-    for (const Watched& watched : detectors_)
-        limit = std::max(limit, spec(watched.primitive).notice.within);
     began_ = cluster_.now();
+    const auto has_time = [&](const Watched& one) { return cluster_.now() - began_ <= limit_of(one); };
     const auto is_over = [&] {
-        return is_judged_ || is_cancelled() || cluster_.now() - began_ > limit ||
+        return is_judged_ || is_cancelled() || std::ranges::none_of(detectors_, has_time) ||
                (options_.deed == Deed::apply &&
                 std::all_of(detectors_.begin(), detectors_.end(), [](const Watched& one) { return one.after; }));
     };

@@ -11,6 +11,8 @@
 //  4. Whoever still runs and is not cut off must be in the directories of the others the whole time.
 //  5. One that is cancelled reverts at once, waits as any other until all is right, and is skipped.
 //  6. Whoever ran before must run afterwards, and must not have ended in between unless a fault ended it.
+//  7. A node that is overloaded accuses nobody and puts off its verdicts. So the time for noticing a death begins again
+//     whenever a node says that it is, within the first kOverloadExcused.
 
 #include <functional>
 #include <optional>
@@ -22,6 +24,8 @@
 #include "chaos/cluster.hpp"
 
 namespace grapevine::chaos {
+
+inline constexpr base::Duration kOverloadExcused = std::chrono::seconds(20);
 
 enum class Verdict : std::uint8_t { passed, not_noticed, noticed_falsely, not_healed, skipped };
 [[nodiscard]] std::string_view name(Verdict verdict);

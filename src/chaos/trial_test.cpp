@@ -105,6 +105,25 @@ TEST(Trial, WhoLosesSomebodyElseForAMomentFailsIt) {
     EXPECT_EQ(result.why, "mesh1.gateway.aa0004 does not list mesh1.compute.aa0003, which runs");
 }
 
+TEST(Trial, AnOverloadedNodeHasMoreTimeToNoticeADeathButNotForEver) {
+    const auto verdict = [](base::Duration overloaded_for, base::Duration notices_after) {
+        IdealCluster cluster;
+        const base::TimePoint began = cluster.now();
+        std::vector<Member> members;
+        cluster.distort = [&](const std::string& name, View& view) {
+            if (name != "mesh1.gateway.aa0004") return;
+            if (members.empty()) members = view.members;
+            if (cluster.now() < began + notices_after) view.members = members;
+            if (cluster.now() > began && cluster.now() < began + overloaded_for) view.issues.emplace_back("overloaded");
+        };
+        return attempt(cluster, *parse_fault("kill-node mesh1.broker.aa0001")).verdict;
+    };
+    EXPECT_EQ(verdict(0s, 9s), Verdict::not_noticed);
+    EXPECT_EQ(verdict(5s, 9s), Verdict::passed);
+    EXPECT_EQ(verdict(5s, 12s), Verdict::not_noticed);
+    EXPECT_EQ(verdict(1h, 30s), Verdict::not_noticed);
+}
+
 TEST(Trial, WhatDoesNotHealIsNamed) {
     IdealCluster cluster;
     cluster.distort = [&](const std::string& name, View& view) {
