@@ -155,9 +155,9 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     say_if_changed(before, from, out);
     accepted_at_ = now;
     const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
-    busy_until_ = std::min(std::max(busy_until_, now) + share, now + 4 * config_.dispatch_timeout_busy);
+    busy_.add(share, 4 * config_.dispatch_timeout_busy, now);
     // It outlasts the pauses of a slow mesh, which are just when grafts fall due.
-    crowded_until_ = std::min(std::max(crowded_until_, now) + kCrowdPerMessage, now + 5 * kCrowd * kCrowdPerMessage);
+    crowd_.add(kCrowdPerMessage, 5 * kCrowd * kCrowdPerMessage, now);
 
     ++quality_.deliveries;
     quality_.delivery_hop = received.round.value;
@@ -168,7 +168,7 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
 }
 
 bool Plumtree::holds_tree(TimePoint now) const {
-    return slowness_ > config_.hold_tree_above && crowded_until_ > now + kCrowd * kCrowdPerMessage &&
+    return slowness_ > config_.hold_tree_above && crowd_.level(now) > kCrowd * kCrowdPerMessage &&
            std::ranges::count(links_, LinkState::eager, &Link::state) > 0;
 }
 
@@ -262,7 +262,7 @@ void Plumtree::announce(Link& link, const wire::Announcement& announcement, Time
         ++counters_.lazy_queue_dropped;
     }
     link.queue.push_back(announcement);
-    const bool is_busy = busy_until_ > now + config_.dispatch_timeout_busy;
+    const bool is_busy = busy_.level(now) > config_.dispatch_timeout_busy;
     const Duration usual = is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout;
     if (!dispatch_at_) dispatch_at_ = now + (holds_tree(now) ? std::max(usual, slowness_ / 3) : usual);
 }
@@ -330,7 +330,9 @@ void Plumtree::on_deadline(TimePoint now, Effects& out) {
 void Plumtree::graft_due(TimePoint now, Effects& out) {
     while (const auto due =
                missing_.pop_due(now - graft_delay(), now + config_.graft_timeout_2 + slowness_ - graft_delay())) {
-        const bool is_once = pulls() || (holds_tree(now) && link(due->announcer.peer) != LinkState::eager);
+        const bool is_held = !pulls() && holds_tree(now) && link(due->announcer.peer) != LinkState::eager;
+        const bool is_once = pulls() || is_held;
+        if (is_held) ++counters_.grafts_while_held;
         if (!is_once) set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);

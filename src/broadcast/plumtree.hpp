@@ -47,6 +47,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/leaky_bucket.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "broadcast/message_store.hpp"
@@ -152,6 +153,7 @@ struct Counters {
     std::uint64_t announcements_received = 0;  // Ids in IHave messages.
     std::uint64_t prunes_sent = 0;
     std::uint64_t grafts_sent = 0;
+    std::uint64_t grafts_while_held = 0;  // Of them: those that kept no link, because the tree was held.
     std::uint64_t announcements_sent = 0;
     std::uint64_t grafts_unanswered = 0;  // A graft named what is no longer cached.
     std::uint64_t optimizations = 0;
@@ -244,9 +246,9 @@ private:
     PullPolicy pull_;
     std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
     std::optional<TimePoint> dispatch_at_;
-    TimePoint busy_until_ = TimePoint::min();     // A leaky bucket of messages.
-    TimePoint crowded_until_ = TimePoint::min();  // A leaky bucket.
-    std::optional<TimePoint> accepted_at_;        // The latest first copy of a swarm message.
+    base::LeakyBucket busy_;  // Both count messages.
+    base::LeakyBucket crowd_;
+    std::optional<TimePoint> accepted_at_;  // The latest first copy of a swarm message.
     Duration slowness_{};
     Quality quality_;
     Counters counters_;

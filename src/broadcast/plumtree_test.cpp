@@ -382,6 +382,7 @@ TEST_F(HeldTreeTest, FetchesAndChangesNoLink) {
     EXPECT_EQ(receive(1, gossip("a", 0), 2s), Effects{});
     EXPECT_EQ(tree_->link(peer(1)), LinkState::eager);
     EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
+    EXPECT_EQ(tree_->counters().grafts_while_held, 1U);
 }
 
 TEST_F(HeldTreeTest, GathersAnnouncementsForLonger) {

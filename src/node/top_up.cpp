@@ -35,12 +35,12 @@ void TopUp::set_neighbors(std::size_t neighbors, base::TimePoint now) {
 void TopUp::on_member_added(std::size_t members, base::TimePoint now) {
     const auto count = static_cast<std::int64_t>(members);
     const base::Duration pause = std::min(kTopUpPerJoin + kJoinPausePerMember * count, kJoinPauseMax);
-    joins_until_ = std::min(std::max(joins_until_, now) + kTopUpPerJoin, now + pause);
+    joins_.add(kTopUpPerJoin, pause, now);
     if (!due_) return;
     if (turns_ > 0) due_ = std::min(*due_, now + kTopUpAgainMin);  // There is somebody new to ask.
-    const double fullness = std::chrono::duration<double>(joins_until_ - now) / pause;
+    const double fullness = std::chrono::duration<double>(joins_.level(now)) / pause;
     const auto spread = std::chrono::duration_cast<base::Duration>(kSpreadPerMember * count * pause_share_ * fullness);
-    due_ = std::max(*due_, std::min(joins_until_ + spread, short_since_ + patience_));
+    due_ = std::max(*due_, std::min(now + joins_.level(now) + spread, short_since_ + patience_));
 }
 
 void TopUp::on_slowness(base::Duration slowness, base::TimePoint now) {
@@ -50,7 +50,7 @@ void TopUp::on_slowness(base::Duration slowness, base::TimePoint now) {
 }
 
 void TopUp::on_member_gained(std::size_t members, base::TimePoint now) {
-    if (!due_ || has_lost_ || now < joins_until_) return;
+    if (!due_ || has_lost_ || joins_.level(now) > base::Duration{}) return;
     hurry_until_ = now + kHurry;
     const base::Duration pace = std::min(kPacePerMember * static_cast<std::int64_t>(members), kPaceMax);
     due_ = now + std::max(kTopUpAfterGain, std::chrono::duration_cast<base::Duration>(pace * (0.5 + pause_share_)));

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/leaky_bucket.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
 
@@ -51,7 +52,7 @@ private:
     std::size_t neighbors_ = 0;
     std::optional<base::TimePoint> due_;  // Absent without neighbours, and with enough.
     base::TimePoint short_since_;
-    base::TimePoint joins_until_ = base::TimePoint::min();  // A leaky bucket.
+    base::LeakyBucket joins_;
     base::TimePoint hurry_until_ = base::TimePoint::min();
     std::uint32_t turns_ = 0, asked_ = 0;  // Since the neighbours have changed.
     bool has_lost_ = false;                // A neighbour, since it had enough.
