@@ -160,6 +160,8 @@ public:
     // Rule 3: for how long nobody has vouched for the member. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
     [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
+    // Those of them that were linked, and have had the time to name new neighbours.
+    [[nodiscard]] std::size_t unheard() const { return unheard_; }
     // Also of who was removed, for as long as its tombstone or its death is remembered. Empty when unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
     // "mesh.type.digits" or an id in full. Only of this mesh.
@@ -254,6 +256,7 @@ private:
     Probes probes_;
     std::optional<base::TimePoint> survey_at_;
     std::size_t cut_off_ = 0;
+    std::size_t unheard_ = 0;
     bool needs_refresh_ = false;                         // Rule 19, by the last survey.
     std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;

@@ -1,8 +1,10 @@
 // Accusing, judging, removing; and passing on what was learned by sync.
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
+#include "base/slowness.hpp"
 #include "directory/directory.hpp"
 
 namespace grapevine::directory {
@@ -42,13 +44,18 @@ void Directory::accuse(const HeldAccusation& held, Weight weight, base::TimePoin
 }
 
 void Directory::pass_verdicts(base::TimePoint now, Effects& out) {
+    // A refutation passes fewer slow nodes in a small mesh: there and back through a tree.
+    const auto hops = std::min(2 * static_cast<int>(std::bit_width(size())), base::Slowness::kHops);
+    const base::Duration slowness = slowness_ * hops / base::Slowness::kHops;
     for (const base::EndpointId& id : suspicions_.due(now)) {
         const base::TimePoint since = suspicions_.find(id)->since;
         const bool is_late = now < late_until_ && now < since + config_.staleness * 2 / 3;
-        const bool is_slow = slowness_ > config_.suspicion_unanimous && now < since + config_.suspicion_min + slowness_;
+        const base::TimePoint answered_by = since + config_.suspicion_min + slowness;
+        const bool is_slow = slowness > config_.suspicion_unanimous && now < answered_by;
         if (health_.in_doubt() || is_late || is_slow) {
             ++counters_.verdicts_postponed;
-            suspicions_.postpone(id, now + config_.suspicion_min);
+            const base::TimePoint again = now + config_.suspicion_min;
+            suspicions_.postpone(id, is_slow ? std::min(again, answered_by) : again);
         } else {
             die(id, now, out);
         }

@@ -303,6 +303,11 @@ public:
     [[nodiscard]] std::vector<paths::SeedStanding> seeds() const;
     // Members that were lost without a goodbye, or that a former life of this node knew, and that are still sought.
     [[nodiscard]] std::size_t lost_members(base::TimePoint now) const;
+    // Members that are still listed, but to which no chain of neighbours has led for some seconds; and all that are.
+    struct Reach {
+        std::size_t unheard = 0, members = 0;
+    };
+    [[nodiscard]] Reach reach() const;
     // Another running node with this node's key.
     [[nodiscard]] std::optional<directory::Twin> twin() const;
     // True while any topic has a use for a connection to the peer.

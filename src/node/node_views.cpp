@@ -80,6 +80,10 @@ std::size_t Node::lost_members(base::TimePoint now) const {
     return impl_->mesh_ ? impl_->mesh_->remembered.missed(now) : 0;
 }
 
+Node::Reach Node::reach() const {
+    return impl_->mesh_ ? Reach{impl_->mesh_->directory.unheard(), impl_->mesh_->directory.size()} : Reach{};
+}
+
 std::optional<directory::Twin> Node::twin() const {
     return impl_->mesh_ ? impl_->mesh_->directory.twin() : std::nullopt;
 }
@@ -162,6 +166,7 @@ void append(std::vector<Figure>& figures, const std::string& prefix, const Topic
             {"control_received", quality.control_received},
             {"control_sent", quality.control_sent},
             {"grafts_sent", c.grafts_sent},
+            {"grafts_while_held", c.grafts_while_held},
             {"prunes_sent", c.prunes_sent},
             {"optimizations", c.optimizations},
             {"spoofed", c.spoofed},

@@ -74,6 +74,7 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     if (judge_twin(stack, board, now)) return;
     judge_relay(stack, board, now);
     judge_strangers(stack, board, now);
+    judge_reach(stack, board, now);
     if (stack.has_neighbor()) {
         footing_ = Footing::joined;
         had_neighbor_ = true;
@@ -87,6 +88,20 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     }
     if (!alone_since_) alone_since_ = now;
     judge_alone(stack.seeds(now), stack, board, now);
+}
+
+// Rule 7.
+void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const auto [unheard, members] = stack.node().reach();
+    if (2 * unheard <= members || !stack.has_neighbor()) {
+        board.clear(HealthCode::mesh_cut_off);
+        return;
+    }
+    board.raise(HealthCode::mesh_cut_off, {},
+                std::to_string(unheard) + " of " + std::to_string(members) +
+                    " members are cut off: they have died or hang, or the network to them is broken; 'grapevine ls' "
+                    "names them",
+                now);
 }
 
 void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
@@ -122,6 +137,7 @@ bool MeshHealth::judge_twin(const Stack& stack, HealthBoard& board, base::TimePo
     board.clear(HealthCode::no_neighbor);
     board.clear(HealthCode::mesh_lost);
     board.clear(HealthCode::no_relay);
+    board.clear(HealthCode::mesh_cut_off);
     footing_ = stack.has_neighbor() ? Footing::joined : Footing::alone;
     return true;
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-// Says of a node when it is not in its mesh, or not as it was told to be: the issues no_neighbor, mesh_lost, seed_*,
+// Says of a node when it is not in its mesh, or not as it was told to be: the issues no_neighbor, mesh_*, seed_*,
 // no_relay, duplicate_key and strangers of a health board, from what its stack shows. Drives nothing and needs no
 // timer: it is asked in turns that the node has anyway.
 //
@@ -17,6 +17,8 @@
 //     knows none. Each node for itself is well, and would never say so.
 //  6. A few connections that prove nothing are normal. kTurnedAwayMin of them within kCrowdWindow are an issue, until
 //     such a window has passed with fewer.
+//  7. A neighbour is no mesh: if no chain of neighbours leads to most members, this node is probably on the small side
+//     of a partition. That is an issue until they are back, or have left the directory.
 
 #include <cstdint>
 #include <optional>
@@ -54,6 +56,7 @@ public:
 private:
     bool judge_twin(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_relay(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    static void judge_reach(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_strangers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_alone(const std::vector<SeedRow>& seeds, const Stack& stack, telemetry::HealthBoard& board,
                      base::TimePoint now);

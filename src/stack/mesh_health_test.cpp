@@ -212,6 +212,25 @@ TEST(MeshHealth, WhoLosesEverybodyAtOnceMayBeCutOff) {
     EXPECT_EQ(watched.issues(0), 0U);
 }
 
+TEST(MeshHealth, TheSmallSideOfAPartitionSaysSoAndTheLargeOneDoesNot) {
+    TestCluster cluster(8);
+    for (std::size_t i = 0; i < 30; ++i)
+        cluster.add("mesh1", "broker", i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{0});
+    Watched watched(cluster);
+    watched.run_for(20s);
+    std::size_t neighbor = 1;
+    while (cluster.stack(neighbor).id() != cluster.stack(0).node().mesh_neighbors().front())
+        ++neighbor;
+    cluster.apart = {0, neighbor};
+    watched.run_for(12s);
+    const std::string text = watched.text(0, HealthCode::mesh_cut_off);
+    EXPECT_NE(text.find("members are cut off"), std::string::npos) << text;
+    EXPECT_EQ(watched.began.size(), 2U);
+    cluster.apart = {};
+    watched.run_for(20s);
+    EXPECT_EQ(watched.issues(0), 0U);
+}
+
 TEST(MeshHealth, StartsRestartsLossAndLeavesAreNoIssue) {
     for (std::uint64_t seed = 10; seed < 16; ++seed) {
         TestCluster cluster(seed);

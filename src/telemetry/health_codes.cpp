@@ -6,6 +6,7 @@ std::string_view name(HealthCode code) {
     switch (code) {
         case HealthCode::no_neighbor: return "no_neighbor";
         case HealthCode::mesh_lost: return "mesh_lost";
+        case HealthCode::mesh_cut_off: return "mesh_cut_off";
         case HealthCode::seed_silent: return "seed_silent";
         case HealthCode::seed_wrong_key: return "seed_wrong_key";
         case HealthCode::seed_refused: return "seed_refused";

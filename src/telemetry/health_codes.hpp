@@ -16,6 +16,7 @@ enum class HealthCode : std::uint8_t {
     no_neighbor,          // Other nodes are known or were named, and none of them is a
                           // neighbour.
     mesh_lost,            // No seeds were named, and all neighbours went without a goodbye.
+    mesh_cut_off,         // It has neighbours, but they lead to less than half of the members.
     seed_silent,          // Subject: the seed's id.
     seed_wrong_key,       // Subject: the seed's id.
     seed_refused,         // Subject: the seed's id.
