@@ -6,6 +6,7 @@
 
 #include "apps/grapevine/shared/node_view.hpp"
 #include "base/encoding.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -80,10 +81,13 @@ base::Result<Records> nodes_named(Records running, const std::string& name) {
                                   node.mesh + '.' + node.type != name;
     });
     if (!fitting.empty()) return fitting;
-    return name.empty() ? base::Result<Records>(std::move(running))
-                        : base::fail(base::ErrorCode::not_found, "no node '" + base::printable(name) +
-                                                                     "' of yours runs on this machine; there are " +
-                                                                     names_of(running));
+    if (name.empty()) return running;
+    const std::string shown = base::printable(name);
+    std::string text = "no node '" + shown + "' of yours can be asked on this machine; there are " + names_of(running);
+    const auto parts = wire::split_name(name);
+    if (parts && std::ranges::any_of(running, [&](const io::NodeRecord& node) { return node.mesh == parts->mesh; }))
+        text += "; if it runs elsewhere, or inside 'up --in-process', try 'grapevine why " + shown + "'";
+    return base::fail(base::ErrorCode::not_found, std::move(text));
 }
 
 base::Result<Records> choose_nodes(Records running, const NodeSelector& selector) {
