@@ -308,6 +308,7 @@ private:
     bool is_stirred_ = true;
     bool got_data_ = false;  // The packet that is being read has brought bytes of a stream.
     bool echo_wanted_ = false;
+    bool was_echo_off_ = false;         // The round trip of the last one was not QUIC's.
     std::uint8_t measuring_pings_ = 0;  // Probes that are not to be echoes.
     bool is_elsewhere_ = false;         // Steered to another address since the peer was quiet.
     bool has_moved_ = false;

@@ -8,7 +8,10 @@
 //   for 0.3 of the idle timeout, and its own keep-alive waits for half of it.
 // - A question does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
 //   peer's PINGs come as they should.
-// - QUIC's round trip is what users see. If that of an echo differs, the next probes are PINGs, which measure it.
+// - QUIC's round trip is what users see. If that of two echoes in a row differs, the next probes are PINGs, which
+//   measure it.
+// - PINGs cost more than echoes, so load must not cause them. While the endpoint lags, an echo has more time, and its
+//   round trip says nothing.
 
 #include "quic/connection.hpp"
 
@@ -17,6 +20,7 @@ namespace {
 
 constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or an eighth of the round trip, if that is more.
 constexpr base::Duration::rep kMeasuringPingsMax = 4;
+constexpr base::Duration kLagExcusedMax = std::chrono::milliseconds(250);  // A PING is still in time for the verdict.
 
 }  // namespace
 
@@ -56,7 +60,9 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     if (heard == Echoes::Heard::answer) {
         echo_due_.reset();
         const auto off = std::chrono::abs(now - echo_sent_ - echo_rtt_) / std::max(kRttNoise, echo_rtt_ / 8);
-        measuring_pings_ = static_cast<std::uint8_t>(std::min(off, kMeasuringPingsMax));
+        const bool is_off = off > 0 && shared_.lag == base::Duration{};
+        if (std::exchange(was_echo_off_, is_off) && is_off)
+            measuring_pings_ = static_cast<std::uint8_t>(std::min(off, kMeasuringPingsMax));
     }
 }
 
@@ -79,7 +85,7 @@ void Connection::write_echoes(PacketBatch& batch, base::TimePoint now) {
     ngtcp2_conn_get_conn_info(conn_, &info);
     echo_sent_ = now;
     echo_rtt_ = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
-    if (echoes_->are_known()) echo_due_ = now + probe_timeout();
+    if (echoes_->are_known()) echo_due_ = now + probe_timeout() + std::min(4 * shared_.lag, kLagExcusedMax);
 }
 
 bool Connection::misses_echo(base::TimePoint now) {

@@ -108,6 +108,10 @@ void Endpoint::probe(ConnectionRef connection, base::TimePoint now) {
     impl_->probe(connection, now);
 }
 
+void Endpoint::set_lag(base::Duration lag) {
+    impl_->shared().lag = lag;
+}
+
 void Endpoint::close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now) {
     impl_->close(connection, CloseCause::application_local, code, reason, now);
 }

@@ -98,6 +98,8 @@ public:
     // The same for whoever asks again and again, as the failure detector does: most are echoes, which cost less
     // (connection_probes.cpp). They are repeated if they are lost, as a PING is.
     void probe(ConnectionRef connection, base::TimePoint now);
+    // How late the owner's timers run. Echoes wait as long, here and maybe at the peer, and that is not the network.
+    void set_lag(base::Duration lag);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is
     // acknowledged first. Stream data that the peer has not acknowledged may be lost: wait for StreamClosed.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);

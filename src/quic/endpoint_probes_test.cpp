@@ -135,6 +135,27 @@ TEST_F(SparingTest, TheRoundTripFollowsTheLink) {
     EXPECT_LT(client.endpoint->stats(ours)->smoothed_rtt, 5ms);
 }
 
+TEST_F(SparingTest, OneSlowEchoCausesNoPing) {
+    ASSERT_TRUE(probe());
+    forget();
+    const base::Duration usual = std::exchange(world.link.delay, world.link.delay + 5ms);
+    ASSERT_TRUE(probe());
+    world.link.delay = usual;
+    for (int second = 0; second < 4; ++second)
+        ASSERT_TRUE(probe());
+    EXPECT_EQ(packets, 0U);
+}
+
+TEST_F(SparingTest, EchoesThatWaitForALaggingEndpointCauseNoPing) {
+    ASSERT_TRUE(probe());
+    forget();
+    client.endpoint->set_lag(50ms);
+    world.link.delay += 50ms;
+    for (int second = 0; second < 5; ++second)
+        ASSERT_TRUE(probe());
+    EXPECT_EQ(packets, 0U);
+}
+
 TEST_F(SparingTest, OnlyALittleDataInTheMidstOfAStreamWaitsForItsAcknowledgement) {
     const StreamRef stream = open();
     EXPECT_EQ(send(stream, 100), 20ms + kAckWait);

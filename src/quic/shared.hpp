@@ -44,6 +44,7 @@ struct Shared {
     Counters counters;
     DialBudget dial_budget;
     std::size_t peer_heap_bytes = 0;  // See PeerHeap.
+    base::Duration lag{};             // See Endpoint::set_lag().
     telemetry::Ledger& ledger;
     std::vector<base::SocketAddr> own_addresses;       // Named to iroh endpoints, for NAT traversal.
     std::optional<base::SocketAddr> observed;          // What a relay said last, until somebody takes it.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "base/slowness.hpp"
 #include "paths/relay_addrs.hpp"
 
 namespace grapevine::stack {
@@ -423,6 +424,7 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     endpoint_.on_deadline(now);
     pump(now);
     if (const auto due = node_.next_deadline(); due && *due <= now) {
+        endpoint_.set_lag(node_.slowness(now) / base::Slowness::kHops);
         report_heard();
         run();
         node_.on_deadline(now, wants_.node);
