@@ -9,6 +9,14 @@
 
 namespace grapevine::stack {
 
+namespace {
+
+// Room is made for the messages of a read at once: growing would move them again and again.
+constexpr std::size_t kSmallMessageBytes = 192;
+constexpr std::size_t kMessagesExpectedMax = 256;
+
+}  // namespace
+
 GossipLinks::GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates,
                          IsNeighbor is_neighbor)
     : endpoint_(endpoint), ledger_(ledger), candidates_(std::move(candidates)), is_neighbor_(std::move(is_neighbor)) {}
@@ -263,6 +271,7 @@ void GossipLinks::on_stream_data(const quic::StreamData& event, base::TimePoint 
     if (it == link->incoming.end()) return;
     counters_.bytes_received += event.data.size();
     it->second.reader.feed(event.data);
+    if (out.empty()) out.reserve(std::min(event.data.size() / kSmallMessageBytes, kMessagesExpectedMax));
     take_frames(event.connection, event.stream, *link, it->second, now, out);
     link = find_link(event.connection);
     if (link == nullptr || !event.fin) return;

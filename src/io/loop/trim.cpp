@@ -81,7 +81,7 @@ void grow_heaps_in_large_steps() {
 
 void restart_with_huge_pages() {
     constexpr const char* kTunables = "GLIBC_TUNABLES";
-    constexpr std::string_view kWish = "glibc.malloc.hugetlb=1";
+    constexpr std::string_view kWish = "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=2000:glibc.malloc.mxfast=0";
     const char* tunables = std::getenv(kTunables);
     if (tunables != nullptr && tunables != kWish) return;
     std::array<char, 4096> program{};

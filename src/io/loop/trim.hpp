@@ -34,8 +34,9 @@ bool keep_free_heap();
 void grow_heaps_in_large_steps();
 
 // For the same process, before it has opened anything: runs it again from its start, with an allocator that asks for
-// transparent huge pages. The C library takes that wish from the environment only (glibc.malloc.hugetlb). It returns
-// in the second run, if the environment has other tunables, and if the restart fails.
+// transparent huge pages, and whose threads keep more of the small pieces that they free. The C library takes such
+// wishes from the environment only (GLIBC_TUNABLES). It returns in the second run, if the environment has other
+// tunables, and if the restart fails.
 void restart_with_huge_pages();
 
 // Free heap goes back, in whole pages, wherever in the heap they are: some twenty microseconds for an idle
