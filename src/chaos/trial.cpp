@@ -218,11 +218,6 @@ void Trial::look() {
         if (node.is_running && (options_.deed == Deed::nothing || !is_silent(node.name)))
             if (auto view = cluster_.ask(node.name)) views.emplace(node.name, std::move(*view));
     check_losses(views);
-    const auto is_overloaded = [](const auto& item) {
-        return std::ranges::count(item.second.issues, "overloaded") > 0;
-    };
-    if (options_.deed == Deed::apply && std::ranges::any_of(views, is_overloaded))
-        excused_ = std::min(cluster_.now() - began_, kOverloadExcused);
     std::vector<Pair> pairs;
     std::vector<Watched*> asking;
     const auto note = [&](Watched& watched, const View& view, const Contact* contact) {
@@ -233,7 +228,10 @@ void Trial::look() {
     for (Watched& watched : detectors_) {
         const Question& question = watched.detector.question();
         const auto view = views.find(question.observer);
-        if (watched.after || view == views.end()) continue;
+        if (view == views.end()) continue;
+        if (options_.deed == Deed::apply && std::ranges::count(view->second.issues, "overloaded") > 0)
+            excused_ = std::min(cluster_.now() - began_, kOverloadExcused);
+        if (watched.after) continue;
         if (!needs_contact(question.evidence)) {
             note(watched, view->second, nullptr);
             continue;

@@ -12,7 +12,7 @@
 //  5. One that is cancelled reverts at once, waits as any other until all is right, and is skipped.
 //  6. Whoever ran before must run afterwards, and must not have ended in between unless a fault ended it.
 //  7. A node that is overloaded accuses nobody and puts off its verdicts. So the time for noticing a death begins again
-//     whenever a node says that it is, within the first kOverloadExcused.
+//     whenever an observer says that it is, within the first kOverloadExcused.
 
 #include <functional>
 #include <optional>

@@ -39,7 +39,7 @@ void Directory::want_survey(base::TimePoint now, Haste haste) {
 
 std::optional<base::TimePoint> Directory::survey_due() const {
     if (!survey_at_) return std::nullopt;
-    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 3);
+    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 4);
 }
 
 // Rule 20.
@@ -80,7 +80,7 @@ void Directory::survey(base::TimePoint now, Effects& out) {
     const bool goes_on = cut_off_ > 0 || now < late_until_ || unlisted_counts_at_ > now;
     const auto is_lost = [](const Survey::Member& member) { return !member.is_linked && member.entry->was_linked; };
     unheard_ = static_cast<std::size_t>(std::ranges::count_if(found.members, [&](const Survey::Member& member) {
-        return is_lost(member) && unheard_for(*member.entry, now) >= patience();
+        return now >= late_until_ && is_lost(member) && unheard_for(*member.entry, now) >= patience();
     }));
     if (goes_on || found.again_at)
         want_survey(now, std::ranges::any_of(found.members, is_lost) ? Haste::some : Haste::none);

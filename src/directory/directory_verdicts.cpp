@@ -1,10 +1,8 @@
 // Accusing, judging, removing; and passing on what was learned by sync.
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
-#include "base/slowness.hpp"
 #include "directory/directory.hpp"
 
 namespace grapevine::directory {
@@ -44,14 +42,11 @@ void Directory::accuse(const HeldAccusation& held, Weight weight, base::TimePoin
 }
 
 void Directory::pass_verdicts(base::TimePoint now, Effects& out) {
-    // A refutation passes fewer slow nodes in a small mesh: there and back through a tree.
-    const auto hops = std::min(2 * static_cast<int>(std::bit_width(size())), base::Slowness::kHops);
-    const base::Duration slowness = slowness_ * hops / base::Slowness::kHops;
     for (const base::EndpointId& id : suspicions_.due(now)) {
         const base::TimePoint since = suspicions_.find(id)->since;
         const bool is_late = now < late_until_ && now < since + config_.staleness * 2 / 3;
-        const base::TimePoint answered_by = since + config_.suspicion_min + slowness;
-        const bool is_slow = slowness > config_.suspicion_unanimous && now < answered_by;
+        const base::TimePoint answered_by = since + config_.suspicion_min + slowness_;
+        const bool is_slow = slowness_ > config_.suspicion_unanimous && now < answered_by;
         if (health_.in_doubt() || is_late || is_slow) {
             ++counters_.verdicts_postponed;
             const base::TimePoint again = now + config_.suspicion_min;
@@ -87,6 +82,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     std::string name = name_of(id);
     auto entry = table_.remove(id, cause, now);
     if (!entry) return;
+    if (entry->was_linked && entry->cut_off_at && unheard_ > 0) --unheard_;
     const bool has_witness = std::ranges::any_of(accusers, [&](const Accuser& a) { return entry->names(a.id); });
     const bool is_guess =
         cause == RemovalCause::stale || cause == RemovalCause::displaced ||

@@ -312,18 +312,14 @@ TEST(Upkeep, ALateNodePutsOffItsVerdictsButNotForEver) {
     }
 }
 
-TEST(Upkeep, ASlowNodeWaitsForARefutationByTheSizeOfItsMesh) {
-    for (const auto& [members, verdict_at] : {std::pair(5U, 12500ms), {100U, 13100ms}, {600U, 14000ms}}) {
-        Chain node;
-        for (std::uint32_t n = 5; n < members; ++n)
-            node.hear(linked_digest(n, 1, {}), at(10s));
-        node.directory.set_slowness(3s);
-        node.hear(signed_accusation(2, id(3), 1), at(10s));
-        node.live_until(at(verdict_at - 1ms));
-        EXPECT_NE(node.directory.find(id(3)), nullptr) << members;
-        node.live_until(at(verdict_at));
-        EXPECT_EQ(node.directory.find(id(3)), nullptr) << members;
-    }
+TEST(Upkeep, ASlowNodeWaitsForARefutationForAsLongAsItIsSlow) {
+    Chain node;
+    node.directory.set_slowness(3s);
+    node.hear(signed_accusation(2, id(3), 1), at(10s));
+    node.live_until(at(13999ms));
+    EXPECT_NE(node.directory.find(id(3)), nullptr);
+    node.live_until(at(14s));
+    EXPECT_EQ(node.directory.find(id(3)), nullptr);
 }
 
 TEST(Upkeep, ANodeThatStaysLateStillDropsThoseWhoAreCutOff) {

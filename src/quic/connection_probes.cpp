@@ -20,7 +20,7 @@ namespace {
 
 constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or an eighth of the round trip, if that is more.
 constexpr base::Duration::rep kMeasuringPingsMax = 4;
-constexpr base::Duration kLagExcusedMax = std::chrono::milliseconds(250);  // A PING is still in time for the verdict.
+constexpr base::Duration kLagExcusedMax = std::chrono::milliseconds(100);  // A third of the shortest verdict.
 
 }  // namespace
 

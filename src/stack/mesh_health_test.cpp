@@ -229,6 +229,7 @@ TEST(MeshHealth, TheSmallSideOfAPartitionSaysSoAndTheLargeOneDoesNot) {
     cluster.apart = {};
     watched.run_for(20s);
     EXPECT_EQ(watched.issues(0), 0U);
+    EXPECT_EQ(cluster.stack(0).node().directory_size(), 30U);
 }
 
 TEST(MeshHealth, StartsRestartsLossAndLeavesAreNoIssue) {
