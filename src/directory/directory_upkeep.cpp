@@ -39,7 +39,7 @@ void Directory::want_survey(base::TimePoint now, Haste haste) {
 
 std::optional<base::TimePoint> Directory::survey_due() const {
     if (!survey_at_) return std::nullopt;
-    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 4);
+    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 6);
 }
 
 // Rule 20.
