@@ -20,7 +20,6 @@ namespace {
 
 constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or an eighth of the round trip, if that is more.
 constexpr base::Duration::rep kMeasuringPingsMax = 4;
-constexpr base::Duration kLagExcusedMax = std::chrono::milliseconds(100);  // A third of the shortest verdict.
 
 }  // namespace
 
@@ -30,6 +29,7 @@ Echoes* Connection::echoes() {
 }
 
 void Connection::probe(base::TimePoint now) {
+    if (echo_due_ && shared_.lag > base::Duration{}) return;  // Its answer, or the PING in its place, is still to come.
     const bool measures = measuring_pings_ > 0;
     if (measures) --measuring_pings_;
     const bool is_calm = !waiting_since_ && !echo_due_ && !measures && now - last_received_ < idle_timeout() * 3 / 10;
@@ -85,7 +85,7 @@ void Connection::write_echoes(PacketBatch& batch, base::TimePoint now) {
     ngtcp2_conn_get_conn_info(conn_, &info);
     echo_sent_ = now;
     echo_rtt_ = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
-    if (echoes_->are_known()) echo_due_ = now + probe_timeout() + std::min(4 * shared_.lag, kLagExcusedMax);
+    if (echoes_->are_known()) echo_due_ = now + probe_timeout() + 4 * shared_.lag;
 }
 
 bool Connection::misses_echo(base::TimePoint now) {

@@ -156,6 +156,17 @@ TEST_F(SparingTest, EchoesThatWaitForALaggingEndpointCauseNoPing) {
     EXPECT_EQ(packets, 0U);
 }
 
+TEST_F(SparingTest, ALaggingEndpointWaitsForItsEchoAndThenSendsAPing) {
+    ASSERT_TRUE(probe());
+    forget();
+    client.endpoint->set_lag(600ms);
+    drops_echoes = true;
+    EXPECT_FALSE(probe());
+    EXPECT_FALSE(probe());
+    EXPECT_EQ(echoes + packets, 1U);
+    EXPECT_TRUE(probe());
+}
+
 TEST_F(SparingTest, OnlyALittleDataInTheMidstOfAStreamWaitsForItsAcknowledgement) {
     const StreamRef stream = open();
     EXPECT_EQ(send(stream, 100), 20ms + kAckWait);

@@ -31,6 +31,14 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     return quic;
 }
 
+// An echo gets four times as long. The PING that follows a lost one must be in time for the shortest verdict, or leave
+// while the node still accuses nobody.
+base::Duration lag_to_excuse(const node::Node& node, base::TimePoint now) {
+    using namespace std::chrono_literals;
+    if (const auto lateness = node.lateness(now + 3s)) return std::min<base::Duration>(*lateness, 600ms);
+    return std::min<base::Duration>(node.slowness(now) / base::Slowness::kHops, 25ms);
+}
+
 node::LinkEnd link_end(const quic::CloseReason& reason) {
     // A node that hears nothing gives up all its links. If that counted as a goodbye, nobody would miss it.
     if (reason.was_deaf) return node::LinkEnd::lost;
@@ -424,7 +432,7 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     endpoint_.on_deadline(now);
     pump(now);
     if (const auto due = node_.next_deadline(); due && *due <= now) {
-        endpoint_.set_lag(node_.slowness(now) / base::Slowness::kHops);
+        endpoint_.set_lag(lag_to_excuse(node_, now));
         report_heard();
         run();
         node_.on_deadline(now, wants_.node);
