@@ -4,6 +4,12 @@
 
 namespace grapevine::paths {
 
+namespace {
+
+constexpr base::Duration kStarvedMax = std::chrono::seconds(24);  // Below the transport's idle timeout.
+
+}  // namespace
+
 base::Admitted LinkMonitor::link_up(const base::EndpointId& peer, base::TimePoint now) {
     const bool first = links_.empty();
     Link* link = links_.find_or_insert(peer);
@@ -74,8 +80,10 @@ void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::TimePoi
         link.probe->verdict_at = std::max(link.probe->verdict_at, patient);
         if (now < patient) return;
     }
-    // A probe and its answer each wait for a turn of both ends, which may be as late as this one.
-    const base::Duration excused = std::max(config_.silence_max + config_.period * 3 / 2, 4 * lag_);
+    // A probe and its answer each wait for a turn of both ends, which may be as late as this one. In a loop of many
+    // nodes, a packet may wait for several turns.
+    const base::Duration excused =
+        std::max({config_.silence_max + config_.period * 3 / 2, 4 * lag_, std::min(16 * lag_, kStarvedMax)});
     const bool is_late = now < late_until_ && now - link.heard_at < excused;
     if (is_late || now - link.probe->verdict_at > config_.stall_max) {
         ++counters_.stalls;

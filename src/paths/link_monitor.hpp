@@ -16,8 +16,8 @@
 //  6. A tick that comes more than `lag_max` after it was due says that this process is *late*: it is short of CPU time,
 //     and so may its peers be. It counts as late for four times that delay, within `late_min` and `late_max`. Other
 //     timers tell the same. Meanwhile probes start again instead of ending in Silent, unless the peer has been silent
-//     for `silence_max` more than usual, and for four times the delay (Dadgar, Phillips, Currey: "Lifeguard", 2018,
-//     section IV-A).
+//     for `silence_max` more than usual, for four times the delay, and for 16 times the delay or 24 s (Dadgar,
+//     Phillips, Currey: "Lifeguard", 2018, section IV-A).
 //  7. Silent is said once per silence; when such a link is heard again, Recovered is said once.
 //
 // What was heard is pulled: before on_deadline, the owner reports for each link when a packet last came, so that the

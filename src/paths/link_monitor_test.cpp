@@ -144,6 +144,16 @@ TEST(LinkMonitor, AProcessWhoseTurnsTakeLongerThanThatExcusesFourOfThem) {
     EXPECT_EQ(m.deadline(at(24s)).front(), LinkEffect(Silent{id(1), 24s, SilenceCause::silent}));
 }
 
+TEST(LinkMonitor, AProcessThatIsASecondLateExcusesSixteen) {
+    Monitor m;
+    m.monitor.link_up(id(1), at(0s));
+    for (int second = 1; second < 16; ++second) {
+        m.monitor.on_timer_lag(1s, at(1s * second));
+        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
+    }
+    EXPECT_EQ(m.deadline(at(16s)).front(), LinkEffect(Silent{id(1), 16s, SilenceCause::silent}));
+}
+
 TEST(LinkMonitor, ASlowLinkGetsSixRoundTrips) {
     Monitor m({.rtt_of = [](const auto&) { return 400ms; }});
     m.monitor.link_up(id(1), at(0s));
