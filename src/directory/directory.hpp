@@ -160,7 +160,7 @@ public:
     // Rule 3: for how long nobody has vouched for the member. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
     [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
-    // Those of them that were linked, and have had the time to name new neighbours.
+    // Those of them that have had the time to name new neighbours. None while this node is late or slow.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
     // Also of who was removed, for as long as its tombstone or its death is remembered. Empty when unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;

@@ -79,9 +79,11 @@ void Directory::survey(base::TimePoint now, Effects& out) {
     survey_at_.reset();
     const bool goes_on = cut_off_ > 0 || now < late_until_ || unlisted_counts_at_ > now;
     const auto is_lost = [](const Survey::Member& member) { return !member.is_linked && member.entry->was_linked; };
-    unheard_ = static_cast<std::size_t>(std::ranges::count_if(found.members, [&](const Survey::Member& member) {
-        return now >= late_until_ && is_lost(member) && unheard_for(*member.entry, now) >= patience();
-    }));
+    const auto is_unheard = [&](const Survey::Member& member) {
+        return !vouches_for(*member.entry, now) && unheard_for(*member.entry, now) >= patience();
+    };
+    const bool can_tell = now >= late_until_ && slowness_ < kGossipTime;
+    unheard_ = can_tell ? static_cast<std::size_t>(std::ranges::count_if(found.members, is_unheard)) : 0;
     if (goes_on || found.again_at)
         want_survey(now, std::ranges::any_of(found.members, is_lost) ? Haste::some : Haste::none);
     if (!goes_on && found.again_at) survey_at_ = std::max(*survey_at_, *found.again_at);

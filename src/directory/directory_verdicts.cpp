@@ -82,7 +82,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     std::string name = name_of(id);
     auto entry = table_.remove(id, cause, now);
     if (!entry) return;
-    if (entry->was_linked && entry->cut_off_at && unheard_ > 0) --unheard_;
+    if (entry->cut_off_at && unheard_ > 0) --unheard_;
     const bool has_witness = std::ranges::any_of(accusers, [&](const Accuser& a) { return entry->names(a.id); });
     const bool is_guess =
         cause == RemovalCause::stale || cause == RemovalCause::displaced ||

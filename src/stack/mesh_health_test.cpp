@@ -232,6 +232,19 @@ TEST(MeshHealth, TheSmallSideOfAPartitionSaysSoAndTheLargeOneDoesNot) {
     EXPECT_EQ(cluster.stack(0).node().directory_size(), 30U);
 }
 
+TEST(MeshHealth, NodesThatHaveJustJoinedALargeMeshWarnOfAPartitionToo) {
+    TestCluster cluster(9);
+    for (std::size_t i = 0; i < 40; ++i)
+        cluster.add("mesh1", "broker", i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{(i - 1) / 4});
+    Watched watched(cluster);
+    watched.run_for(1s);
+    cluster.apart = {9, 39};
+    watched.run_for(20s);
+    EXPECT_TRUE(std::ranges::any_of(watched.began, [](const std::string& text) {
+        return text.starts_with("node 39") && text.find("members are cut off") != std::string::npos;
+    })) << ::testing::PrintToString(watched.began);
+}
+
 TEST(MeshHealth, StartsRestartsLossAndLeavesAreNoIssue) {
     for (std::uint64_t seed = 10; seed < 16; ++seed) {
         TestCluster cluster(seed);
