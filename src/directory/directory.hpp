@@ -156,6 +156,8 @@ public:
     [[nodiscard]] wire::Sequence sequence() const { return own_digest_.sequence(); }
     [[nodiscard]] std::size_t size() const { return table_.entries().size(); }
     [[nodiscard]] const std::map<base::EndpointId, Entry>& entries() const { return table_.entries(); }
+    [[nodiscard]] const FingerprintSum& octant_sum(std::size_t octant) const { return table_.octant_sum(octant); }
+    [[nodiscard]] std::uint64_t version() const { return table_.version(); }
     [[nodiscard]] const Entry* find(const base::EndpointId& id) const { return table_.find(id); }
     // Rule 3: for how long nobody has vouched for the member. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;

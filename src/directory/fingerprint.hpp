@@ -21,6 +21,11 @@ public:
         high_ += other.high_ + (low_ < other.low_ ? 1 : 0);
         return *this;
     }
+    FingerprintSum& operator-=(const FingerprintSum& other) {
+        high_ -= other.high_ + (low_ < other.low_ ? 1 : 0);
+        low_ -= other.low_;
+        return *this;
+    }
     [[nodiscard]] wire::Fingerprint value() const;
     friend bool operator==(const FingerprintSum&, const FingerprintSum&) = default;
 

@@ -66,6 +66,13 @@ std::vector<base::EndpointId> Names::of_type(std::string_view type) const {
     return ids->second;
 }
 
+const base::EndpointId& Names::at(std::size_t index) const {
+    auto ids = by_type_.begin();
+    for (; index >= ids->second.size(); ++ids)
+        index -= ids->second.size();
+    return ids->second[index];
+}
+
 base::EndpointId first_with(std::string_view digits) {
     std::string padded(digits.substr(0, 2 * base::kIdBytes));
     padded.resize(2 * base::kIdBytes, '0');

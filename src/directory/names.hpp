@@ -38,6 +38,8 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> matching(std::string_view type, std::string_view digits,
                                                          std::size_t limit) const;
     [[nodiscard]] std::vector<base::EndpointId> of_type(std::string_view type) const;
+    // By type, and then by id. `index` is less than their number.
+    [[nodiscard]] const base::EndpointId& at(std::size_t index) const;
 
 private:
     // In order. A set would take 2.5 times the memory, and a search in it misses the processor's cache at each step.

@@ -30,6 +30,15 @@ TEST(Names, SixDigitsUnlessTwoOfATypeShareThem) {
     EXPECT_EQ(names.name_of("mesh2", "broker", with_digits("239dc9aa")), "mesh2.broker.239dc9");
 }
 
+TEST(Names, EachIdHasAnIndex) {
+    Names names;
+    names.insert("gateway", with_digits("1"));
+    names.insert("broker", with_digits("3"));
+    names.insert("broker", with_digits("2"));
+    EXPECT_EQ((std::vector{names.at(0), names.at(1), names.at(2)}),
+              (std::vector{with_digits("2"), with_digits("3"), with_digits("1")}));
+}
+
 TEST(Names, MatchingStaysWithinThePrefix) {
     Names names;
     for (const char* digits : {"000000", "aaaaaa0", "aaaaaaf", "aaaaab0", "ffffff"})

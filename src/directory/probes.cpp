@@ -126,7 +126,7 @@ void Probes::probe_at_random(const Table& table, const base::EndpointId& self,
         return item.second.was_linked && item.first != self &&
                std::ranges::find(neighbors, item.first) == neighbors.end();
     };
-    auto at = std::next(entries.begin(), static_cast<std::ptrdiff_t>(rng_.index(entries.size())));
+    auto at = entries.find(table.names().at(rng_.index(entries.size())));
     at = std::find_if(at, entries.end(), fits);
     if (at == entries.end()) at = std::ranges::find_if(entries, fits);
     if (at != entries.end()) begin(at->first, Reason::chance, now, out);

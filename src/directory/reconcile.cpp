@@ -4,6 +4,7 @@
 #include <iterator>
 #include <ranges>
 #include <string>
+#include <tuple>
 
 #include "wire/glance.hpp"
 
@@ -29,6 +30,14 @@ wire::Fingerprint summary_of(std::map<base::EndpointId, Entry>::const_iterator f
     for (; first != last; ++first)
         sum += first->second.statement->hash;
     return sum.value();
+}
+
+// Absent: after the last one.
+std::optional<base::EndpointId> start_of_octant(std::size_t octant) {
+    if (octant == kOctants) return std::nullopt;
+    base::EndpointId id;
+    id.bytes[0] = static_cast<std::uint8_t>(octant * 256 / kOctants);
+    return id;
 }
 
 // What no honest peer passes on, since it would have refused it. Versions and kinds we do not know may be a newer
@@ -178,8 +187,11 @@ base::Status SyncSession::take_ranges(const wire::SyncTurn& turn, base::TimePoin
 }
 
 void SyncSession::take_summary(const wire::Fingerprint& summary, const OpenRange& range) {
-    const auto [first, last] = slice(range);
-    if (summary_of(first, last) != summary) pending_.push_back(range);
+    const std::size_t octant = octant_of(range.from);
+    const bool is_octant = range.from == start_of_octant(octant) && range.to == start_of_octant(octant + 1);
+    const wire::Fingerprint ours =
+        is_octant ? directory_.octant_sum(octant).value() : std::apply(summary_of, slice(range));
+    if (ours != summary) pending_.push_back(range);
 }
 
 base::Status SyncSession::take_list(const std::vector<wire::KnownEntry>& items, const OpenRange& range,
@@ -252,11 +264,17 @@ void SyncSession::fill_ranges(wire::SyncTurn& turn) {
     if (covered && !turn.ranges.empty()) turn.ranges.push_back({*covered, std::monostate{}});
 }
 
-// Rule 2: all entries of the range, or fingerprints of equal shares of them.
+// Rule 2: all entries of the range, or fingerprints of about equal shares of them.
 std::vector<wire::SyncRange> SyncSession::answer(const OpenRange& range) const {
+    static_assert(kOctants == kBranches);
+    std::vector<wire::SyncRange> parts;
+    if (range.from == kSmallest && !range.to && directory_.size() > kListMax) {
+        for (std::size_t octant = 0; octant < kOctants; ++octant)
+            parts.push_back({*start_of_octant(octant), directory_.octant_sum(octant).value()});
+        return parts;
+    }
     auto [first, last] = slice(range);
     const auto count = static_cast<std::size_t>(std::distance(first, last));
-    std::vector<wire::SyncRange> parts;
     if (count <= kListMax) {
         std::vector<wire::KnownEntry> items;
         items.reserve(count);

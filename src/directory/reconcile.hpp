@@ -10,7 +10,8 @@
 //     and wanted ids, which ends the exchange (wire/mesh.hpp).
 //  2. A range that has its peer's fingerprint is equal and is not mentioned again. One that differs is answered by the
 //     list of entries if they are at most kListMax, else by kBranches fingerprints. A list is answered by the
-//     statements the peer lacks and by the ids wanted.
+//     statements the peer lacks and by the ids wanted. The first branches are the octants (table.hpp), whose sums are
+//     kept: so it takes no longer to find that two large directories are equal than two small ones.
 //  3. What does not fit into a turn waits for the next. A turn whose last range starts at the largest id and says
 //     nothing means "I have more to send": the peer must not end. It is followed by whatever the peer has, if only the
 //     range from the smallest id that says nothing ("go on").

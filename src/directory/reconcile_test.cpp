@@ -168,6 +168,32 @@ TEST(Reconcile, BytesGoWithTheDifference) {
     EXPECT_LT(without_difference, 500U);
 }
 
+TEST(Reconcile, TheSumsOfTheOctantsFollowEveryChange) {
+    Node node(1);
+    node.start();
+    for (std::uint32_t n = 2; n < 80; ++n) {
+        const std::uint64_t version = node.directory.version();
+        node.hear(signed_digest(n, 10), at(1s));
+        if (n % 2 == 0) node.hear(signed_digest(n, 11), at(1s));
+        if (n % 3 == 0) node.hear(signed_leaving(n, 12), at(1s));
+        EXPECT_EQ(node.directory.version() - version, n % 3 == 0 ? 2U : 1U) << "only who is where counts";
+    }
+    std::array<FingerprintSum, kOctants> sums{};
+    for (const auto& [member, entry] : node.directory.entries())
+        sums[octant_of(member)] += FingerprintSum::of(member, entry.digest().sequence);
+    for (std::size_t octant = 0; octant < kOctants; ++octant)
+        EXPECT_EQ(node.directory.octant_sum(octant), sums[octant]) << octant;
+    const wire::SyncTurn first = SyncSession(node.directory, id(2), node.ledger).start();
+    ASSERT_EQ(first.ranges.size(), kOctants);
+    EXPECT_EQ(first.ranges[1].from, first_with("2"));
+
+    wire::Digest moved = digest(12);
+    moved.addrs = {base::SocketAddr::v4(127, 0, 0, 2, 4000)};
+    const std::uint64_t version = node.directory.version();
+    node.hear(wire::sign(key(2), moved).envelope, at(2s));
+    EXPECT_GT(node.directory.version(), version);
+}
+
 TEST(Reconcile, SidesOfAnySizesEndUpEqual) {
     base::Rng rng(7);
     for (int round = 0; round < 60; ++round) {

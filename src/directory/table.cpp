@@ -7,7 +7,8 @@ namespace grapevine::directory {
 
 Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
     const base::EndpointId id = statement->signer;
-    const std::string& type = std::get<wire::Digest>(statement->claim).type;
+    const auto& digest = std::get<wire::Digest>(statement->claim);
+    const std::string& type = digest.type;
     auto found = entries_.find(id);
     if (found == entries_.end()) {
         GRAPEVINE_ASSERT(!full(), "room is made before an entry is added");
@@ -25,6 +26,9 @@ Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
         names_.insert(type, id);
     }
     Entry& entry = found->second;
+    if (entry.statement) octant_sums_[octant_of(id)] -= entry.statement->hash;
+    octant_sums_[octant_of(id)] += statement->hash;
+    if (!entry.statement || entry.digest().addrs != digest.addrs) ++version_;
     entry.statement = std::move(statement);
     entry.source = source;
     entry.hearsay_accusations = 0;
@@ -76,6 +80,8 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
     entries_.erase(found);
     if (entry.stale_at) stale_.erase({*entry.stale_at, id});
     names_.erase(entry.digest().type, id);
+    octant_sums_[octant_of(id)] -= entry.statement->hash;
+    ++version_;
     if (cause == RemovalCause::unlisted) return entry;
     bury(id, Tombstone{entry.digest().sequence,
                        cause,

@@ -7,6 +7,7 @@
 // first.
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -73,6 +74,12 @@ struct Tombstone {
 
 enum class Linked : std::uint8_t { no, yes };
 
+// The ids that begin with the same three bits are an octant.
+inline constexpr std::size_t kOctants = 8;
+[[nodiscard]] inline std::size_t octant_of(const base::EndpointId& id) {
+    return id.bytes[0] >> 5U;
+}
+
 class Table {
 public:
     Table(const Config& config, telemetry::Ledger& ledger) : config_(config), ledger_(ledger) {}
@@ -108,6 +115,9 @@ public:
         for (auto& [id, entry] : entries_)
             visit(id, entry);
     }
+    [[nodiscard]] const FingerprintSum& octant_sum(std::size_t octant) const { return octant_sums_[octant]; }
+    // Grows whenever an entry is made or removed, or gets other addresses.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
     [[nodiscard]] const Names& names() const { return names_; }
     [[nodiscard]] std::size_t tombstones() const { return tombstones_.size(); }
     [[nodiscard]] std::uint64_t tombstones_displaced() const { return tombstones_displaced_; }
@@ -125,6 +135,8 @@ private:
     Expiry stale_;
     Expiry burial_;
     Names names_;
+    std::array<FingerprintSum, kOctants> octant_sums_{};
+    std::uint64_t version_ = 0;
     std::uint64_t tombstones_displaced_ = 0;
 };
 

@@ -144,9 +144,11 @@ std::vector<wire::EndpointAddr> Backbone::bootstrap() const {
     std::for_each(config_.seeds.begin(), config_.seeds.end(), add);
     const auto others = fellows();
     std::for_each(others.begin(), others.end(), add);
-    for (const auto& [name, mesh] : table_.meshes())
+    for (const auto& [name, mesh] : table_.meshes()) {
+        if (peers.size() >= kBootstrapMax) break;
         for (const auto& [id, speaker] : mesh.speakers)
             std::for_each(speaker.summary.gateways.begin(), speaker.summary.gateways.end(), add);
+    }
     return peers;
 }
 

@@ -291,6 +291,8 @@ public:
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
     // Rule 13: by how much its probes were late; absent while it is on time.
     [[nodiscard]] std::optional<base::Duration> lateness(base::TimePoint now) const;
+    // Grows whenever a member comes, goes or moves.
+    [[nodiscard]] std::uint64_t directory_version() const;
     [[nodiscard]] std::size_t members_of_type(std::string_view type) const;
     [[nodiscard]] std::size_t directory_size() const;
     [[nodiscard]] bool is_member(const base::EndpointId& id) const;

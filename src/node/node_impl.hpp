@@ -93,6 +93,13 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> introducers_to(const base::EndpointId& peer);
     [[nodiscard]] wire::RelayUrl within_reach(const wire::RelayUrl& relay);
     void find_relay_forms();
+    // What members say of relays. An idle node asks each second, so the directory is looked through after changes only.
+    struct MemberRelays {
+        std::uint64_t version = 0;                    // Of the directory.
+        std::map<wire::RelayUrl, std::size_t> named;  // By so many.
+        std::vector<base::EndpointId> servers;
+    };
+    const MemberRelays& member_relays();
     [[nodiscard]] std::vector<base::EndpointId> witnesses_of(const base::EndpointId& peer);
     void choose_witness_gateways();
     void try_found(const wire::EndpointAddr& peer);
@@ -208,6 +215,7 @@ public:
         std::optional<base::TimePoint> as_of;
     };
     RelayForms relay_forms_;
+    MemberRelays member_relays_;
     Work work_;
     std::optional<base::TimePoint> work_at_;  // For what was too much for one input.
     ExchangeId newest_theirs_{};

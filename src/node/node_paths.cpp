@@ -196,23 +196,35 @@ void Node::Impl::find_relay_forms() {
             if (const auto form = form_for(family_, relay, addrs); form != relay)
                 relay_forms_.ours.emplace(relay, form);
     };
-    for (const auto& [id, entry] : mesh_->directory.entries())
-        add(entry.digest().addrs);
+    for (const base::EndpointId& id : member_relays().servers)
+        add(mesh_->directory.find(id)->digest().addrs);
     for (const wire::EndpointAddr& gateway : mesh_->fabric.backbone().bootstrap())
         add(gateway.addrs);
+}
+
+const Node::Impl::MemberRelays& Node::Impl::member_relays() {
+    if (member_relays_.version == mesh_->directory.version()) return member_relays_;
+    member_relays_ = {mesh_->directory.version(), {}, {}};
+    for (const auto& [id, entry] : mesh_->directory.entries()) {
+        bool serves = false;
+        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs)) {
+            ++member_relays_.named[relay];
+            serves = serves || is_served(relay, entry.digest().addrs);
+        }
+        if (serves) member_relays_.servers.push_back(id);
+    }
+    return member_relays_;
 }
 
 std::vector<wire::RelayUrl> Node::relays_of_others() const {
     std::set<wire::RelayUrl> relays;
     if (!impl_->mesh_ || impl_->mesh_->config.type != kGatewayType) return {};
     const auto& members = impl_->mesh_->directory.entries();
-    for (const auto& [id, entry] : members)
-        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs))
-            if (is_served(relay, entry.digest().addrs)) return {};
     for (const wire::EndpointAddr& gateway : impl_->mesh_->fabric.backbone().bootstrap())
         if (!members.contains(gateway.id))
             for (const wire::RelayUrl& relay : relays_of(gateway.addrs))
                 if (relays.size() < kKnownRelaysMax) relays.insert(form_for(impl_->family_, relay, gateway.addrs));
+    if (relays.empty() || !impl_->member_relays().servers.empty()) return {};
     return {relays.begin(), relays.end()};
 }
 
@@ -262,12 +274,9 @@ void Node::locate(const base::EndpointId& who, base::TimePoint now, Effects& out
 }
 
 std::vector<wire::RelayUrl> Node::known_relays() const {
-    std::map<wire::RelayUrl, std::size_t> named, users;
+    std::map<wire::RelayUrl, std::size_t> users;
     if (!impl_->mesh_) return {};
-    for (const auto& [id, entry] : impl_->mesh_->directory.entries())
-        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs))
-            ++named[relay];
-    for (const auto& [relay, count] : named)
+    for (const auto& [relay, count] : impl_->member_relays().named)
         users[impl_->within_reach(relay)] += count;
     std::vector<wire::RelayUrl> relays;
     for (const auto& [relay, count] : users)

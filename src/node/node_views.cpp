@@ -133,6 +133,10 @@ std::size_t Node::directory_size() const {
     return impl_->mesh_ ? impl_->mesh_->directory.size() : 0;
 }
 
+std::uint64_t Node::directory_version() const {
+    return impl_->mesh_ ? impl_->mesh_->directory.version() : 0;
+}
+
 std::size_t Node::reply_bytes() const {
     return impl_->mesh_ ? impl_->mesh_->delivery.inbox().reply_bytes() : 0;
 }

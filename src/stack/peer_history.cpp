@@ -117,6 +117,7 @@ History& PeerHistory::story_of(const std::string& name) {
 
 void PeerHistory::tell(History& history, HistoryKind kind, std::string text, std::vector<base::EndpointId> who,
                        base::TimePoint now) {
+    if (kind == HistoryKind::dial_failed) dial_failed_at_ = now;
     ++counters_.events;
     if (text.size() > kTextMax) text.resize(kTextMax);
     if (!history.events.empty()) {
@@ -348,6 +349,7 @@ std::vector<base::EndpointId> PeerHistory::beginning_with(std::string_view digit
 }
 
 std::vector<base::EndpointId> PeerHistory::unanswered(base::TimePoint from, base::TimePoint until) const {
+    if (dial_failed_at_ < from) return {};
     std::vector<base::EndpointId> out;
     for (const auto& [id, entry] : peers_.all()) {
         const std::vector<HistoryEvent>& events = entry.first.events;

@@ -202,6 +202,7 @@ private:
     Shelf<std::string> names_;
     std::map<quic::ConnectionRef, Watched> watched_;
     PeerHistoryCounters counters_;
+    base::TimePoint dial_failed_at_ = base::TimePoint::min();  // The last one, to anybody.
 };
 
 }  // namespace grapevine::stack

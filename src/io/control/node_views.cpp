@@ -266,7 +266,7 @@ std::string encode_status(Host& host, const NodeRecord& record, const ControlSer
                      {"data_dir", record.data_dir},
                      {"started_unix_ms", record.started_unix_ms},
                      {"uptime_ms", now_ms > record.started_unix_ms ? now_ms - record.started_unix_ms : 0},
-                     {"directory_size", host.stack().node().directory(host.now()).size()},
+                     {"directory_size", host.stack().node().directory_size()},
                      {"neighbors", array_of(host.stack().neighbors(host.now()), neighbor_object)},
                      {"load", load_value(host.load())},
                      {"health", health_object(host)},

@@ -78,6 +78,8 @@ void NodeRelays::set_addrs(const std::vector<base::SocketAddr>& announced) {
 
 void NodeRelays::admit_members() {
     if (!served_ || !stack_.node().authority()) return;
+    const std::uint64_t version = stack_.node().directory_version();
+    if (std::exchange(admitted_at_, version) == version) return;
     std::vector<base::EndpointId> members{stack_.id()};
     for (const auto& row : stack_.node().directory(runtime_.now()))
         if (row.id != stack_.id()) members.push_back(row.id);

@@ -87,6 +87,7 @@ private:
     std::unique_ptr<RelayHost> served_;
     std::vector<wire::RelayUrl> served_at_;  // All are the same relay.
     std::vector<base::EndpointId> admitted_;
+    std::optional<std::uint64_t> admitted_at_;  // The directory's version.
     std::vector<wire::RelayUrl> reached_at_;
     std::uint64_t unknown_ = 0;  // Batches for an address that stands for nobody any more.
 };
