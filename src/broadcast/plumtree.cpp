@@ -262,9 +262,12 @@ void Plumtree::announce(Link& link, const wire::Announcement& announcement, Time
         ++counters_.lazy_queue_dropped;
     }
     link.queue.push_back(announcement);
+    if (dispatch_at_) return;
     const bool is_busy = busy_.level(now) > config_.dispatch_timeout_busy;
-    const Duration usual = is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout;
-    if (!dispatch_at_) dispatch_at_ = now + (holds_tree(now) ? std::max(usual, slowness_ / 3) : usual);
+    const auto steady = static_cast<std::int64_t>(std::max(store_.seen_count(), kSteadyFrom) - kSteadyFrom);
+    dispatch_at_ = now + std::max({is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout,
+                                   std::min(steady * config_.dispatch_timeout_steady, kSteadyWaitMax),
+                                   holds_tree(now) ? slowness_ / 3 : Duration{}});
 }
 
 void Plumtree::dispatch(Effects& out) {

@@ -68,6 +68,8 @@ inline constexpr std::size_t kCatchUpMax = 116;
 // A topic is crowded while it has had kCrowd messages more than one in each kCrowdPerMessage. Our own choice.
 inline constexpr int kCrowd = 12;
 inline constexpr Duration kCrowdPerMessage = 250ms;
+inline constexpr std::size_t kSteadyFrom = 64;
+inline constexpr Duration kSteadyWaitMax = 800ms;  // Less than gateways wait for each other on the backbone.
 
 struct Config {
     // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
@@ -79,6 +81,9 @@ struct Config {
     // link, so a longer one saves CPU time. It costs redundancy: 3 % more at 50 ms, where 100 nodes all send at once.
     Duration dispatch_timeout_busy = 5ms;
     std::size_t busy_messages = 3;
+    // Ours, for a topic that is in no hurry: a batch waits so long for each message of the last id_retention, beyond
+    // kSteadyFrom of them, and kSteadyWaitMax at most. A broken tree is mended as much later, and hardly optimised.
+    Duration dispatch_timeout_steady{};
     // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
     // hops.
     wire::Round optimization_threshold{2};

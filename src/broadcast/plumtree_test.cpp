@@ -277,6 +277,25 @@ TEST_F(PlumtreeTest, AnnouncementsAreBatchedAndChunked) {
     EXPECT_EQ(std::get<wire::IHave>(std::get<SendBroadcast>(out[1]).message).messages.size(), 1U);
 }
 
+TEST_F(PlumtreeTest, SteadyTrafficIsAnnouncedInFewerBatches) {
+    Config config;
+    config.dispatch_timeout_steady = 10ms;
+    make(config);
+    up({1});
+    receive(1, wire::Prune{});
+    const auto batches_of_a_minute = [&](Duration from, Duration pause) {
+        std::size_t batches = 0;
+        for (Duration now = from; now < from + 1min; now += pause) {
+            broadcast(std::to_string(now.count()), ScopeKind::swarm, now);
+            batches += deadline(now + 5ms).size();
+        }
+        return batches;
+    };
+    EXPECT_EQ(batches_of_a_minute(0min, 2s), 30U) << "each of few is announced at once";
+    EXPECT_GT(batches_of_a_minute(1min, 100ms), 80U);
+    EXPECT_NEAR(static_cast<double>(batches_of_a_minute(2min, 100ms)), 1min / (kSteadyWaitMax + 100ms), 1);
+}
+
 TEST_F(PlumtreeTest, TheSameContentWithinTheRetentionIsOneMessage) {
     make();
     up({1, 2});

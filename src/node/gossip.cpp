@@ -12,6 +12,8 @@ namespace {
 // More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
 constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kOwnDispatchBusy = std::chrono::milliseconds(50);
+// Among 100 meshes that is the longest wait. Else four of five packets on an idle backbone would be for announcements.
+constexpr base::Duration kBackboneDispatchSteady = std::chrono::milliseconds(10);
 // A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
 constexpr int kMeshShufflesRarer = 10;
 // Timers are 50 ms late then. Our own choice.
@@ -38,12 +40,14 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
                                                               std::to_string(config_.topics_max) + " topics");
         }
         TopicConfig config = config_.topic;
-        if (topic == config_.mesh_topic || topic == config_.backbone_topic)
+        if (topic == config_.mesh_topic || topic == config_.backbone_topic) {
             config.broadcast.dispatch_timeout_busy = kOwnDispatchBusy;
+            config.broadcast.pull.is_allowed = false;
+        }
+        if (topic == config_.backbone_topic) config.broadcast.dispatch_timeout_steady = kBackboneDispatchSteady;
         if (topic == config_.mesh_topic) {
             config.membership.growth = membership::Growth::by_owner;
             config.membership.shuffle_interval *= kMeshShufflesRarer;
-            config.broadcast.pull.is_allowed = false;
             config.broadcast.hold_tree_above = kMeshHoldsTreeAbove;
             config.broadcast.newcomer_fetches_max = kNewcomerFetchesMax;
         }

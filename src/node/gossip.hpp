@@ -30,7 +30,7 @@ struct GossipConfig {
     // when CPU time is what counts.
     std::optional<base::TopicId> mesh_topic;
     std::size_t topics_max = kTopicsMax;
-    std::optional<base::TopicId> backbone_topic{};  // Like the mesh's, it batches announcements for longer.
+    std::optional<base::TopicId> backbone_topic{};  // Nobody pulls there either.
 };
 
 // What a topic wants done or says. Of DisconnectPeer and PeerDataLearned the topic is only where it arose: they hold
