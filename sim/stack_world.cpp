@@ -121,6 +121,8 @@ void StackWorld::take(std::size_t node, Packet& packet) {
         body.relay ? stacks_[node]->relayed_addr(middleboxes_.relay_url(*body.relay), id(packet.from)) : body.from;
     datagram.ecn = body.ecn;
     datagram.payload = body.payload;
+    if (stacks_[node]->take_echo(datagram, now(), [&](const quic::Transmit& batch) { send_batch(node, batch); }))
+        return;
     stacks_[node]->on_datagram(datagram, now());
     settle(node);
 }

@@ -64,7 +64,8 @@ constexpr std::array kOperations{
 
 constexpr std::array kOtherwise{
     Covered{"Stack::on_datagram Stack::on_deadline Stack::next_deadline Stack::flush Stack::poll_event "
-            "Stack::on_unreachable Stack::addr Stack::relayed_addr Stack::relayed_peer Stack::side_ports",
+            "Stack::on_unreachable Stack::addr Stack::relayed_addr Stack::relayed_peer Stack::side_ports "
+            "Stack::take_echo",
             "the world, at each turn of a node"},
     Covered{"Stack::ledger Stack::allowances",
             "Stack::leak_limits, which compares the two; the world, when a process ends"},

@@ -2,6 +2,8 @@
 
 /// One event loop. Any number of endpoints and nodes may live on one loop.
 ///
+/// The thread that runs a loop needs a stack of 256 KiB, beside what callbacks take: packets are put together there.
+///
 /// Threads: a loop, what lives on it, and all callbacks belong to the thread that runs it. Before and after that, one
 /// thread at a time may use them. From any other thread only these may be called: Loop::post() and stop(), everything
 /// of a NodeHandle (Node::handle()), and an Answerer. Any other call from there ends the program with a line that names

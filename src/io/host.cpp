@@ -92,7 +92,8 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
         budget.memory_budget_kib = config.stack.mesh->memory_budget_kib;
         load_ = budget;
-        load_interval_ = config.stack.mesh->gossip_interval;
+        // A little less, or each other turn of an idle node would come too early.
+        load_interval_ = std::max(config.stack.mesh->gossip_interval, config.stack.mesh->probe_interval) * 9 / 10;
     }
 }
 
@@ -274,6 +275,7 @@ void Host::leave() {
 
 void Host::on_readable(UdpSocket& socket, SocketRole role) {
     const base::TimePoint at = now();
+    const std::function<void(const quic::Transmit&)> answer = [this](const auto& batch) { transmit(batch); };
     socket.receive(
         runtime_.scratch(UdpSocket::kScratchBytes),
         [&](const quic::ReceivedDatagram& datagram) {
@@ -282,10 +284,16 @@ void Host::on_readable(UdpSocket& socket, SocketRole role) {
                 return;
             }
             if (role == SocketRole::side && !stack_->side_ports().contains(datagram.local.port)) return;
+            if (!faults_ && stack_->take_echo(datagram, at, answer)) return;
             take(datagram);
+            touch();
         },
-        [&](const base::SocketAddr& remote) { stack_->on_unreachable(remote, at); });
-    touch();
+        [&](const base::SocketAddr& remote) {
+            stack_->on_unreachable(remote, at);
+            touch();
+        });
+    if (timer_ && timer_when_ <= at) touch();  // The turn notes how late it is.
+    if (!turn_task_ && !finish_task_) arm();
 }
 
 void Host::take(const quic::ReceivedDatagram& datagram) {

@@ -7,7 +7,7 @@
 // most Runtime::kQuietMax later): do what is due, write everything else (acknowledgements, announcements), arm one
 // timer. So a message crosses a node before the node says that it came, and several turns share one second part.
 // Whoever calls the stack from outside calls touch() afterwards, and any number of touches in a turn of the runtime
-// make one turn of the host.
+// make one turn of the host. An echo is answered as it is read, and makes no turn.
 //
 // Timers may run late by an eighth of their distance, at most kTimerSlack, so that near deadlines share a wake-up while
 // the short ones of pacing stay exact. How late they run is told to all stacks of the loop

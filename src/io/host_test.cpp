@@ -1,5 +1,6 @@
 #include "io/host.hpp"
 
+#include <array>
 #include <map>
 #include <string>
 #include <variant>
@@ -243,6 +244,21 @@ TEST(Host, AnIdlePairWakesSeldom) {
     runtime.run();
     // Two nodes for three seconds, at most fifteen wake-ups a node and second.
     EXPECT_LE(runtime.turns() - before, 2U * 3U * 15U);
+}
+
+TEST(Host, AnEchoIsAnsweredWithoutATurn) {
+    Runtime runtime;
+    Peer one(runtime, mesh({}));
+    stack::MeshConfig rarely = mesh({one.host->stack().addr()});
+    rarely.probe_interval = 10s;  // Else both have their turns at the same moments.
+    Peer two(runtime, rarely);
+    std::array<std::uint64_t, 3> seen{};
+    EXPECT_TRUE(run_until(runtime, [&] {
+        const auto before = seen;
+        seen = {figure(*two.host, "host.turns"), figure(*two.host, "udp.datagrams_received"),
+                figure(*two.host, "udp.datagrams_sent")};
+        return seen[0] == before[0] && seen[1] > before[1] && seen[2] > before[2];
+    }));
 }
 
 // With 3 % of all ports taken, one of the starts would meet one.

@@ -170,6 +170,8 @@ public:
     [[nodiscard]] bool announced() const { return announced_; }  // Connected was told.
     // Something that the application wants sent, and may be.
     [[nodiscard]] bool has_data() const { return established_ && (!datagrams_.empty() || streams_.any_ready()); }
+    // An echo changes nothing but when the peer was heard, and write() sends nothing but its answer.
+    [[nodiscard]] bool needs_only_echoes() const { return !is_stirred_ && !ending_ && echoes_ && echoes_->are_known(); }
     [[nodiscard]] bool ended() const { return ending_.has_value(); }
     [[nodiscard]] Ending& ending() { return *ending_; }
     [[nodiscard]] const Dialing& dialing() const { return *dialing_; }

@@ -28,6 +28,10 @@ void Endpoint::on_datagram(const ReceivedDatagram& datagram, base::TimePoint now
     impl_->on_datagram(datagram, now);
 }
 
+bool Endpoint::take_echo(const ReceivedDatagram& datagram, base::TimePoint now, const TransmitSink& sink) {
+    return datagram.segment_bytes == 0 && is_echo(datagram.payload) && impl_->take_echo(datagram, now, sink);
+}
+
 void Endpoint::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) {
     impl_->on_unreachable(remote, now);
 }

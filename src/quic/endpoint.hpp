@@ -71,6 +71,10 @@ public:
     // count on our acknowledgements within 25 ms (RFC 9000 section 13.2.1).
     void flush_data(base::TimePoint now, const TransmitSink& sink);
     [[nodiscard]] std::optional<Event> poll_event();
+    // In place of on_datagram() and flush(), for an echo (echoes.hpp) to a connection that has nothing else to do. It
+    // is answered at once, makes no event, and no deadline comes nearer by it. False: it is no such datagram, and
+    // nothing was done.
+    [[nodiscard]] bool take_echo(const ReceivedDatagram& datagram, base::TimePoint now, const TransmitSink& sink);
 
     // Errors: unknown or closing connection, or no stream credit (code exhausted; StreamsAvailable follows).
     base::Result<StreamRef> open_stream(ConnectionRef connection, Direction direction);

@@ -108,6 +108,24 @@ void Endpoint::Impl::on_datagram(const ReceivedDatagram& datagram, base::TimePoi
     }
 }
 
+bool Endpoint::Impl::take_echo(const ReceivedDatagram& echo, base::TimePoint now, const TransmitSink& sink) {
+    const auto ref = shared_.cids.find(Cid(echo.payload.subspan(1, kCidBytes)));
+    const auto found = ref ? connections_.find(*ref) : connections_.end();
+    if (found == connections_.end() || found->second->dirty || !found->second->needs_only_echoes()) return false;
+    Connection& connection = *found->second;
+    now = clamp(now);
+    ++shared_.counters.datagrams_received;
+    shared_.counters.bytes_received += echo.payload.size();
+    connection.receive({echo.local, echo.remote, echo.ecn, echo.payload}, now);
+    PacketBatch batch(sink, shared_.counters);
+    connection.write(batch, now);
+    batch.send();
+    // What is overdue stays so: the owner's timer is about to run.
+    if (const Armed due = connection.deadline(base::TimePoint::min()); connection.armed && due > connection.armed)
+        deadlines_.set(*ref, connection.armed, due);
+    return true;
+}
+
 void Endpoint::Impl::on_packet(const ReceivedPacket& packet, base::TimePoint now) {
     ngtcp2_version_cid header{};
     const int rv = ngtcp2_pkt_decode_version_cid(&header, packet.payload.data(), packet.payload.size(), kCidBytes);
@@ -283,7 +301,7 @@ void Endpoint::Impl::forget(ConnectionRef ref) {
 void Endpoint::Impl::flush(base::TimePoint now, const TransmitSink& sink) {
     now = clamp(now);
     if (dirty_.empty() && answers_.empty()) return;
-    PacketBatch batch(sink, shared_.counters, batch_buffer_);
+    PacketBatch batch(sink, shared_.counters);
     for (const Answer& answer : std::exchange(answers_, {}))
         batch.add(answer.packet, answer.destination);
     // By index: a connection that ends here is marked again, as what lingers of it.
@@ -303,7 +321,7 @@ void Endpoint::Impl::flush_data(base::TimePoint now, const TransmitSink& sink) {
         return true;
     });
     if (ready.empty()) return;
-    PacketBatch batch(sink, shared_.counters, batch_buffer_);
+    PacketBatch batch(sink, shared_.counters);
     for (const ConnectionRef ref : ready)
         flush_one(ref, batch, now);
     batch.send();

@@ -31,6 +31,7 @@ public:
                                         std::string_view alpn, base::TimePoint now, Purpose purpose = Purpose::peer);
     void set_own_addresses(std::vector<base::SocketAddr> addresses, base::TimePoint now);
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
+    bool take_echo(const ReceivedDatagram& echo, base::TimePoint now, const TransmitSink& sink);
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] Armed next_deadline() const { return base::earliest(deadlines_.next(), unproven_.next_deadline()); }
@@ -99,7 +100,6 @@ private:
     Deadlines deadlines_;
     std::vector<ConnectionRef> dirty_;
     std::vector<Answer> answers_;
-    PacketBatchBuffer batch_buffer_;
     Unproven unproven_;
     base::TokenBucket resets_;
     base::TokenBucket versions_;

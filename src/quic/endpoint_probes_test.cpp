@@ -97,6 +97,41 @@ TEST_F(SparingTest, ALostEchoIsFollowedByAPing) {
     EXPECT_EQ(client.seen<PeerQuiet>().size(), 1U);
 }
 
+TEST_F(SparingTest, AnEchoNeedsNoFlush) {
+    std::vector<base::Bytes> sent;
+    const Endpoint::TransmitSink sink = [&](const Transmit& t) {
+        sent.emplace_back(t.payload.begin(), t.payload.end());
+    };
+    const auto takes = [&](Host& host, const Host& from, base::Bytes payload) {
+        return host.endpoint->take_echo({host.addrs[0], from.addrs[0], Ecn::not_ect, payload, 0}, world.now, sink);
+    };
+    const auto ask = [&] {
+        sent.clear();
+        client.endpoint->probe(ours, world.now);
+        client.endpoint->flush(world.now, sink);
+        return sent.at(0);
+    };
+    ASSERT_TRUE(probe());
+    const base::Bytes question = ask();
+    const auto answer_due = client.endpoint->next_deadline();
+    ASSERT_TRUE(takes(server, client, question));
+    ASSERT_EQ(sent.size(), 2U);
+    ASSERT_TRUE(takes(client, server, sent[1]));
+    EXPECT_EQ(server.endpoint->last_answered(theirs), world.now);
+    EXPECT_EQ(client.endpoint->last_answered(ours), world.now);
+    EXPECT_GT(client.endpoint->next_deadline(), answer_due) << "no wake-up for an answer that has come";
+
+    base::Bytes forged = ask();
+    forged.back() ^= 1U;
+    EXPECT_TRUE(takes(server, client, forged));
+    EXPECT_TRUE(takes(server, client, question));
+    EXPECT_EQ(sent.size(), 1U) << "neither a forged question is answered, nor an old one";
+    forged[1] ^= 1U;
+    EXPECT_FALSE(takes(server, client, forged)) << "it may be a stateless reset";
+    server.endpoint->ping(theirs);
+    EXPECT_FALSE(takes(server, client, sent[0])) << "the connection waits for a flush";
+}
+
 TEST_F(SparingTest, EchoesThatAreSentAgainOrSentBackKeepNoDeadPeerAlive) {
     ASSERT_TRUE(probe());
     const base::Bytes answer = last_echo[&server];

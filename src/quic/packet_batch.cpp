@@ -7,34 +7,22 @@
 
 namespace grapevine::quic {
 
-// The packet under construction may lie behind a full batch.
-constexpr std::size_t kBufferBytes = kBatchBytesMax + kPacketBytesMax;
-
 void Destination::add(const base::SocketAddr& remote) {
     if (count < remotes.size()) remotes[count++] = remote;
 }
 
-std::uint8_t* PacketBatchBuffer::bytes() {
-    if (bytes_ == nullptr) bytes_.reset(new std::uint8_t[kBufferBytes]);  // Pages that no batch reaches stay untouched.
-    return bytes_.get();
-}
-
-PacketBatch::PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters,
-                         PacketBatchBuffer& buffer)
-    : sink_(sink), counters_(counters), buffer_(buffer.bytes()) {}
-
 std::span<std::uint8_t> PacketBatch::room() {
-    return {buffer_ + used_, kPacketBytesMax};
+    return {buffer_.data() + used_, kPacketBytesMax};
 }
 
 void PacketBatch::commit(std::size_t bytes, const Destination& destination) {
     GRAPEVINE_ASSERT(bytes > 0 && bytes <= kPacketBytesMax, "a packet of impossible size");
-    const std::uint8_t* packet = buffer_ + used_;
+    const std::uint8_t* packet = buffer_.data() + used_;
     const bool fits = packets_ == 0 || (destination == destination_ && bytes <= segment_ &&
                                         packets_ < kBatchPacketsMax && used_ + bytes <= kBatchBytesMax);
     if (!fits) {
         send();
-        std::memmove(buffer_, packet, bytes);
+        std::memmove(buffer_.data(), packet, bytes);
     }
     if (packets_ == 0) {
         segment_ = bytes;
@@ -52,7 +40,7 @@ void PacketBatch::add(base::ByteView packet, const Destination& destination) {
 
 void PacketBatch::send() {
     if (packets_ == 0) return;
-    const base::ByteView payload(buffer_, used_);
+    const base::ByteView payload(buffer_.data(), used_);
     for (const base::SocketAddr& remote : destination_.all()) {
         const std::size_t segment = packets_ > 1 ? segment_ : 0;
         sink_(Transmit{destination_.local, remote, destination_.ecn, payload, segment});

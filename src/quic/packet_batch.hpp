@@ -9,7 +9,6 @@
 #include <array>
 #include <cstddef>
 #include <functional>
-#include <memory>
 #include <span>
 
 #include "base/socket_addr.hpp"
@@ -38,19 +37,11 @@ struct Destination {
     }
 };
 
-// Where packets are written; kept from batch to batch, so that a flush does not pay for 64 KiB of heap.
-class PacketBatchBuffer {
-public:
-    std::uint8_t* bytes();
-
-private:
-    std::unique_ptr<std::uint8_t[]> bytes_;
-};
-
+// Has 66 KiB, and belongs on the stack: there all endpoints of a thread use the same memory, which stays in the cache.
 class PacketBatch {
 public:
-    // One at a time on a buffer.
-    PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters, PacketBatchBuffer& buffer);
+    PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters)
+        : sink_(sink), counters_(counters) {}
 
     // Room for one packet, valid until the next call.
     [[nodiscard]] std::span<std::uint8_t> room();
@@ -64,11 +55,12 @@ public:
 private:
     const std::function<void(const Transmit&)>& sink_;
     Counters& counters_;
-    std::uint8_t* buffer_;
     std::size_t used_ = 0;
     std::size_t segment_ = 0;
     std::size_t packets_ = 0;
     Destination destination_;
+    // Not initialized. The packet under construction may lie behind a full batch.
+    std::array<std::uint8_t, kBatchBytesMax + kPacketBytesMax> buffer_;
 };
 
 }  // namespace grapevine::quic

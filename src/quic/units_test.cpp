@@ -217,8 +217,7 @@ TEST(PacketBatch, JoinsEqualPacketsToOnePlace) {
     here.add(base::SocketAddr::v4(10, 0, 0, 1, 1));
     Destination two = here;
     two.add(base::SocketAddr::v4(10, 0, 0, 2, 1));
-    PacketBatchBuffer buffer;
-    PacketBatch batch(sink, counters, buffer);
+    PacketBatch batch(sink, counters);
     for (const std::size_t bytes : {1000, 1000, 400})
         batch.commit(bytes, here);
     batch.commit(500, here);

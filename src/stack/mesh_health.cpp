@@ -82,8 +82,8 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
         board.clear(HealthCode::no_neighbor);
         board.clear(HealthCode::mesh_lost);
         const auto is_missed = [](const paths::SeedStanding& seed) { return seed.missed_since.has_value(); };
-        if (board.worst() || std::ranges::any_of(stack.node().seeds(), is_missed))
-            judge_seeds(stack.seeds(now), board, now);
+        const bool misses_seed = std::ranges::any_of(stack.node().seeds(), is_missed);
+        if (std::exchange(missed_seed_, misses_seed) || misses_seed) judge_seeds(stack.seeds(now), board, now);
         return;
     }
     if (!alone_since_) alone_since_ = now;

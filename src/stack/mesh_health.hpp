@@ -40,7 +40,7 @@ enum class Footing : std::uint8_t {
 
 class MeshHealth {
 public:
-    static constexpr base::Duration kLookEvery = std::chrono::seconds(1);
+    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(900);  // An idle node has a turn a second.
     static constexpr base::Duration kAloneGrace = std::chrono::seconds(10);
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);
     static constexpr base::Duration kCrowdWindow = std::chrono::seconds(30);
@@ -66,6 +66,7 @@ private:
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;
+    bool missed_seed_ = false;                              // At the last look with a neighbour.
     base::TimePoint window_ends_ = base::TimePoint::min();  // Rule 6,
     std::uint64_t turned_away_ = 0;                         // and the count when it began.
 };

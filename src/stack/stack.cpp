@@ -55,11 +55,19 @@ void Stack::on_datagram(const quic::ReceivedDatagram& datagram, base::TimePoint 
     impl_->endpoint_.on_datagram(datagram, now);
 }
 
+bool Stack::take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint now,
+                      const std::function<void(const quic::Transmit&)>& sink) {
+    if (impl_->silence_.holds(now) || impl_->guessing_.use_of(datagram.local.port) == paths::PortUse::lent)
+        return false;
+    return impl_->endpoint_.take_echo(datagram, now, sink);
+}
+
 void Stack::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) {
     impl_->ledger_.set_now(now);
     impl_->peer_history_.on_unreachable(remote);
     impl_->endpoint_.on_unreachable(remote, now);
     impl_->pump(now);
+    impl_->report_heard();  // Else the answer to the last probe would count for the one that the hint asks for.
     for (const auto& peer : impl_->links_.peers_at(remote))
         impl_->drive(now, [&](node::Effects& out) { impl_->node_.on_unreachable(peer, now, out); });
 }

@@ -64,6 +64,10 @@ public:
     void set_load(const wire::Load& load, base::TimePoint now);
 
     void on_datagram(const quic::ReceivedDatagram& datagram, base::TimePoint now);
+    // Nearly all that an idle node gets are echoes, which need no flush() (quic::Endpoint::take_echo). They may put off
+    // next_deadline(). False: the datagram is for on_datagram().
+    [[nodiscard]] bool take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint now,
+                                 const std::function<void(const quic::Transmit&)>& sink);
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
     // The timer for next_deadline() ran so much too late; to be said before on_deadline().
     void on_timer_lag(base::Duration lag, base::TimePoint now);

@@ -192,6 +192,7 @@ void Stack::Impl::report(node::Event& event) {
 
 void Stack::Impl::carry_out(LinkEffects& effects) {
     node::Effects& out = wants_.node;
+    if (effects.size() > work_.kKeptMax) out.reserve(2 * effects.size());  // Most are reported, and sent on.
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](GossipReceived& e) {

@@ -66,6 +66,7 @@ public:
     }
     void run();
     void pump(base::TimePoint now);  // QUIC's events, until there are none.
+    void report_heard();
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Tells spans, history and hole punching that a dial has begun.
@@ -230,7 +231,6 @@ private:
     void finish_leaving(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> goodbye_deadline() const;
     [[nodiscard]] std::optional<base::TimePoint> leave_deadline() const;
-    void report_heard();
     // stack_why.cpp
     void identify(Why& why, base::TimePoint now) const;
     void tell_of(Why& why, const base::EndpointId& id, base::TimePoint now) const;
