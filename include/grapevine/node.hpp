@@ -72,7 +72,7 @@ struct NodeOptions {
     /// For tests: programs of the same user may inject faults into this node through its control socket, such as lost
     /// packets, a wrong clock or a full disk (docs/control-socket.md).
     bool allow_faults = false;
-    /// How often a quiet neighbour is probed: 1 to 10 s, and at most a third of `staleness`. An idle node's cost falls
+    /// How often a quiet neighbour is probed: 1 to 15 s, and at most a third of `staleness`. An idle node's cost falls
     /// in proportion. A silent death is noticed about one and a half intervals later, plus a second. Topics look for
     /// spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends after 30
     /// intervals, or after the peer's timeout if that is shorter.

@@ -41,7 +41,7 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
         (options.probe_interval < std::chrono::seconds(1) || options.probe_interval > node::kProbeIntervalMax ||
          options.staleness < 3 * options.probe_interval)) {
         return base::invalid("probe interval " + std::to_string(options.probe_interval.count()) +
-                             " ms: must be 1 to 10 s, and at most a third of the staleness");
+                             " ms: must be 1 to 15 s, and at most a third of the staleness");
     }
     auto seeds = parse_all(options.seeds, parse_seed);
     if (!seeds) return tl::unexpected(seeds.error());

@@ -62,7 +62,8 @@ struct AdmissionConfig {
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
 };
 
-inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(10);  // A third of QUIC's idle timeout.
+// QUIC's keep-alive waits for 1.6 of these, and must come within the usual idle timeout of 30 s.
+inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(15);
 // What else an idle node does keeps this pace: the probe of a random member, and the shuffle.
 inline constexpr int kProbesPerRandomProbe = 60;
 

@@ -112,6 +112,48 @@ TEST(Stack, ASilentNodeIsBuriedByAllSurvivors) {
     EXPECT_LE(cluster.now() - began, 5s);
 }
 
+TEST(Stack, RareProbesCostLessInProportionAndFindTheDead) {
+    const auto turns_of_idle_mesh = [](base::Duration interval) {
+        TestCluster cluster(6);
+        const auto configure = [interval](Config& config) {
+            config.mesh->probe_interval = interval;
+            config.mesh->staleness = 30 * interval;
+        };
+        for (std::size_t i = 0; i < 9; ++i)
+            cluster.add("mesh1", "broker", i == 0 ? range(0, 0) : range(0, 1), configure);
+        EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 9)); }, 1s));
+        cluster.run_for(120s);
+        std::size_t turns = 0;
+        for (std::size_t i = 0; i < 9; ++i)
+            cluster.member(i).turns = 0;
+        cluster.run_for(300s);
+        for (std::size_t i = 0; i < 9; ++i) {
+            turns += cluster.member(i).turns;
+            EXPECT_TRUE(events_of<SuspicionChanged>(cluster.member(i)).empty());
+        }
+        cluster.silence(8);
+        EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 8)); }, interval * 3 / 2 + 4s));
+        return turns;
+    };
+    EXPECT_LE(turns_of_idle_mesh(node::kProbeIntervalMax), turns_of_idle_mesh(1s) / 10);
+}
+
+TEST(Stack, NodesThatProbeRarelyLiveWithUsualOnes) {
+    TestCluster cluster(6);
+    const auto rarely = [](Config& config) {
+        config.mesh->probe_interval = node::kProbeIntervalMax;
+        config.mesh->staleness = 3 * node::kProbeIntervalMax;
+    };
+    add_mesh(cluster, "mesh1", 3);
+    for (std::size_t i = 3; i < 9; ++i)
+        cluster.add("mesh1", "broker", {0}, rarely);
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(range(0, 9)); }, 1s));
+    cluster.run_for(15min);
+    EXPECT_TRUE(cluster.converged(range(0, 9)));
+    for (std::size_t i = 0; i < 9; ++i)
+        EXPECT_TRUE(events_of<SuspicionChanged>(cluster.member(i)).empty());
+}
+
 // A firewall that lets its packets out and none in: what it sends is no answer to anybody.
 TEST(Stack, ANodeThatHearsNothingIsBuriedByAllOthers) {
     TestCluster cluster(41);

@@ -76,7 +76,8 @@ bool keep_free_heap() {
 }
 
 void grow_heaps_in_large_steps() {
-    ::mallopt(M_TOP_PAD, 16 << 20);
+    ::mallopt(M_TOP_PAD, 64 << 20);         // All of such a heap.
+    ::mallopt(M_MMAP_THRESHOLD, 32 << 20);  // The most that is allowed.
 }
 
 void restart_with_huge_pages() {

@@ -30,7 +30,7 @@ inline constexpr std::size_t kHeapKept = 2U << 20U;
 bool keep_free_heap();
 
 // For a process that is about to take gigabytes: the heaps of other threads than the first grow by a system call for
-// each page otherwise.
+// each page otherwise, and get no huge pages. Large pieces come from the heaps as well, not from new mappings.
 void grow_heaps_in_large_steps();
 
 // For the same process, before it has opened anything: runs it again from its start, with an allocator that asks for

@@ -152,8 +152,8 @@ private:
         }
         guests_ = std::move(guests_seen);
         const bool is_whole = waiting_.empty() && status.whole == members_.size();
-        const auto count_again = kCountWhileBroken * static_cast<std::int64_t>(1 + members_.size() / 1000);
-        loop_.after(is_whole ? kCountWhileWhole : count_again, [this] { count(); });
+        const auto thousands = static_cast<std::int64_t>(1 + members_.size() / 1000);
+        loop_.after(thousands * (is_whole ? kCountWhileWhole : kCountWhileBroken), [this] { count(); });
         const std::scoped_lock lock(cluster_.mutex_);
         cluster_.statuses_[number_] = std::move(status);
     }

@@ -12,7 +12,8 @@ namespace grapevine::apps {
 namespace {
 
 constexpr std::size_t kProbingNodesOfLoop = 500;  // Each second. They take about a fifth of a core.
-constexpr std::size_t kProbeSecondsMax = 10;
+constexpr std::size_t kRareProbesOfLoop = 350;    // More nodes do not fit into the caches, so that each costs more.
+constexpr std::size_t kProbeSecondsMax = 15;
 constexpr std::uint64_t kBytesOfNode = 550 * 1024;
 constexpr std::uint64_t kBytesOfEntry = 1500;      // With the gossip that brought it.
 constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
@@ -61,8 +62,8 @@ std::size_t InProcessPlan::size_of(std::size_t mesh) const {
 }
 
 std::chrono::seconds InProcessPlan::probe_interval(std::size_t loops) const {
-    const std::size_t seconds = (nodes + loops * kProbingNodesOfLoop - 1) / (loops * kProbingNodesOfLoop);
-    return std::chrono::seconds(std::clamp<std::size_t>(seconds, 1, kProbeSecondsMax));
+    if (nodes <= loops * kProbingNodesOfLoop) return std::chrono::seconds(1);
+    return std::chrono::seconds(std::min(1 + nodes / (loops * kRareProbesOfLoop), kProbeSecondsMax));
 }
 
 std::uint64_t InProcessPlan::memory_bytes() const {

@@ -14,8 +14,8 @@ TEST(InProcessPlan, ManyNodesAreDividedIntoMeshesUnlessTheUserChooses) {
 
 TEST(InProcessPlan, NodesProbeLessOftenWhereTheLoopsCouldNotCarryThem) {
     EXPECT_EQ(InProcessPlan{1000}.probe_interval(2).count(), 1);
-    EXPECT_EQ(InProcessPlan{10'000}.probe_interval(4).count(), 5);
-    EXPECT_EQ(InProcessPlan{100'000}.probe_interval(2).count(), 10);
+    EXPECT_EQ(InProcessPlan{10'000}.probe_interval(4).count(), 8);
+    EXPECT_EQ(InProcessPlan{100'000}.probe_interval(2).count(), 15);
 }
 
 TEST(InProcessPlan, WhatDoesNotFitIsRefusedWithTheNumberThatDoes) {

@@ -106,7 +106,8 @@ private:
     [[nodiscard]] std::string line() const {
         std::string text = std::to_string(status_.started) + " of " + std::to_string(plan_.nodes) + " nodes run in " +
                            std::to_string(plan_.meshes()) + (plan_.meshes() == 1 ? " mesh; " : " meshes; ");
-        text += is_whole() ? "converged in " + std::to_string(base::in_ms(converged_after_)) + " ms"
+        const std::string converged = broken_since_ > began_ ? "whole again after " : "converged in ";
+        text += is_whole() ? converged + std::to_string(base::in_ms(converged_after_)) + " ms"
                            : std::to_string(status_.whole) + " know their whole mesh";
         if (status_.overloaded > 0) text += "; overloaded: " + std::to_string(status_.overloaded);
         return text + "; " + std::to_string(load_.cpu_millicores / 10) + " % of a core, " +
