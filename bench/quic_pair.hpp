@@ -110,7 +110,7 @@ private:
 inline quic::Config wide_config(std::size_t connections) {
     quic::Config config;
     config.alpns = {QuicPair::kAlpn};
-    config.limits.connections_max = connections + 16;
+    config.limits.connections_max = 2 * connections + 16;  // Some places are kept for dials.
     config.limits.connections_per_peer_max = connections + 16;
     return config;
 }
