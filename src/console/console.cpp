@@ -13,8 +13,8 @@
 #include "console/console_api.hpp"
 #include "console/world/feed.hpp"
 #include "console/world/live.hpp"
-#include "console/world/message_tap.hpp"
 #include "console/world/node_asker.hpp"
+#include "console/world/telemetry_facts.hpp"
 #include "console/world/watch_feed.hpp"
 #include "console/world/world.hpp"
 #include "console/world/world_json.hpp"
@@ -233,13 +233,7 @@ private:
     }
 
     void on_spans(const otlp::Decoded<otlp::SpanRow>& spans) {
-        MessageTap::Messages messages;
-        tap_.on_spans(spans, runtime_.now(), messages);
-        tell(messages);
-    }
-
-    void tell(MessageTap::Messages& messages) {
-        for (MessageSample& message : messages)
+        for (MessageSample& message : messages_in(spans))
             world_.on_message(std::move(message), moment());
         changed();
     }
@@ -247,7 +241,6 @@ private:
     // One timer for whatever is due first.
     void arm() {
         auto due = base::earliest(world_.next_deadline(), live_.next_deadline());
-        due = base::earliest(due, tap_.next_deadline());
         due = base::earliest(due, alerts_.next_deadline());
         if (due == armed_) return;
         if (pulse_) runtime_.cancel(*std::exchange(pulse_, std::nullopt));
@@ -263,10 +256,8 @@ private:
 
     void pulse() {
         const Moment at = moment();
-        MessageTap::Messages messages;
-        tap_.on_deadline(at.now, messages);
         world_.on_deadline(at);
-        tell(messages);
+        changed();
         Live::Effects effects;
         live_.on_deadline(at, effects);
         push(effects);
@@ -386,7 +377,6 @@ private:
     Guard guard_;
     AuditLog audit_;
     World world_;
-    MessageTap tap_;
     Live live_;
     NodeAsker asker_;
     base::EndpointId self_{};

@@ -8,9 +8,9 @@ import { find } from '../src/search/find';
 import { cardLayout, curveOf, routeOf, type Box } from '../src/topology/cards/cardLayout';
 import { ratesOf } from '../src/topology/cards/messageRates';
 import { layout, type Place } from '../src/topology/graph/layout';
-import { FEW_LINKS, linksToDraw } from '../src/topology/graph/paint';
+import { FEW_LINKS, linksToDraw, type Picture } from '../src/topology/graph/paint';
 import { levelFor } from '../src/topology/level';
-import { isBetween, linkSentence, standingOf } from '../src/topology/links';
+import { isBetween, linkSentence, shownAs, standingOf } from '../src/topology/links';
 import { healthOf } from '../src/topology/looks';
 import { censusOf, meshFlows, worstMeshFirst, worstNodes } from '../src/topology/meshes/census';
 import { link, node, world } from './rows';
@@ -120,7 +120,22 @@ describe('links', () => {
     const flow = link('a', 'b', { kind: 'delivery', rate: 5, rate_from_a: 0 });
     expect(linkSentence(flow, (id) => id)).toBe('b → a: 5 traced messages/s');
     const store = storeOf({ nodes: [node('a'), node('b', { mesh: 'mesh2' })], links: [flow] });
-    expect(meshFlows(store)).toEqual([{ from: 'mesh2', to: 'mesh1', rate: 5 }]);
+    expect(meshFlows(store)).toEqual([{ from: 'mesh2', to: 'mesh1', rate: 5, failed: 0 }]);
+  });
+
+  it('are red where messages fail, and drawn among any number of others', () => {
+    const nodes = [node('a'), node('b', { mesh: 'mesh2' }), ...Array.from({ length: 200 }, (_, i) => node(`n${i}`))];
+    const failing = link('a', 'b', { kind: 'delivery', rate: 5, rate_from_a: 1, failed_from_b: 2 });
+    const store = storeOf({
+      nodes,
+      links: [failing, ...nodes.slice(2).map(({ id }) => link('b', id, { kind: 'delivery', rate: 9 }))],
+    });
+    expect(shownAs(store, failing)).toBe('failing');
+    expect(linkSentence(failing, (id) => id)).toMatch(/^b → a: .*, 50% failed; a → b: [^,]*$/);
+    expect(meshFlows(store)[0]).toMatchObject({ from: 'mesh2', to: 'mesh1', failed: 2 });
+    const plan = { places: new Map(nodes.map(({ id }) => [id, { x: 0, y: 0 }])) };
+    const picture = { store, plan, hovered: null, selected: null, selectedLink: null } as Picture;
+    expect(linksToDraw(picture)).toEqual([failing]);
   });
 
   it('have the messages that nobody handled, too', () => {

@@ -57,6 +57,27 @@ TEST_F(QueriesTest, ListsTracesByEveryFilter) {
     EXPECT_EQ(names({.limit = 1}), (Names{"second"}));
 }
 
+TEST_F(QueriesTest, CountsCallsThatReachedNobody) {
+    const auto call = [](std::uint64_t trace, const char* name, telemetry::SpanStatus status) {
+        otlp::SpanRow row = span_of(trace, 1, 0, "mesh.deliver", kNow + trace * kSecond);
+        row.attributes = {attribute("name", name)};
+        row.status = status;
+        return row;
+    };
+    add({span_of(9, 1, 0, "boot", kNow - kMinute)}, resource_of("compute", "n2"));
+    add({call(1, "mesh2.broker", {}), call(2, "mesh2.broker", telemetry::SpanStatus::error),
+         call(3, "mesh2.broker.0c73aa", telemetry::SpanStatus::error), call(4, "n2-id", {})});
+    const auto answer = queries_.services(0);
+    ASSERT_TRUE(answer);
+    const json::array& calls = answer->at("calls").as_array();
+    ASSERT_EQ(calls.size(), 2U);
+    EXPECT_EQ(calls[0].at("to"), "mesh1.compute");
+    EXPECT_EQ(calls[1].at("to"), "mesh2.broker");
+    EXPECT_EQ(calls[1].at("count"), 3);
+    EXPECT_EQ(calls[1].at("errors"), 2);
+    EXPECT_EQ(calls[1].at("since_unix_ms"), kWall.unix_ms + 1000) << "its rate counts from its own first call";
+}
+
 TEST_F(QueriesTest, FindsATraceByItsBeginning) {
     auto span = span_of(0, 1, 0, "root", kNow, 100);
     span.trace_id = "abc" + std::string(29, '1');

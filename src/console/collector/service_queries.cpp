@@ -1,8 +1,7 @@
-// Who calls whom: messages by the spans of both ends, as the services' map shows them.
+// Who calls whom. Messages are counted by their senders' spans, because a message that fails has no other.
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "console/collector/queries.hpp"
 #include "console/collector/query_rows.hpp"
 #include "telemetry/catalogue.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -19,31 +19,38 @@ namespace json = boost::json;
 
 struct Calls {
     std::uint64_t errors = 0;
+    std::int64_t first_end_ns = INT64_MAX;
     std::vector<std::int64_t> durations_ns;
 };
+
+// "mesh.type" of the name that a message was sent to. An id that has exported nothing stays as it is.
+std::string service_of(const std::string& name, const std::map<std::string, std::string>& by_id) {
+    if (const auto parts = wire::split_name(name)) return std::string(parts->mesh) + '.' + std::string(parts->type);
+    const auto known = by_id.find(name);
+    return known == by_id.end() ? name : known->second;
+}
 
 }  // namespace
 
 Queries::Answer Queries::services(std::uint64_t since_unix_ns) {
     static constexpr const char* kSql =
-        "SELECT f.mesh || '.' || f.service, t.mesh || '.' || t.service, c.status, c.end_ns - c.start_ns, h.start_ns"
-        " FROM spans h JOIN spans c ON c.trace = h.trace AND c.span = h.parent"
-        " JOIN resources f ON f.id = c.resource JOIN resources t ON t.id = h.resource"
-        " WHERE h.start_ns >= ?1 AND h.name = (SELECT id FROM span_names WHERE name = ?2)"
-        " ORDER BY h.start_ns DESC LIMIT ?3";
+        "SELECT f.mesh || '.' || f.service, json_extract(c.attributes, '$.name'), c.status, c.end_ns - c.start_ns,"
+        " c.end_ns FROM spans c JOIN resources f ON f.id = c.resource"
+        " WHERE c.start_ns >= ?1 AND c.name = (SELECT id FROM span_names WHERE name = ?2)"
+        " ORDER BY c.start_ns DESC LIMIT ?3";
     begin();
+    std::map<std::string, std::string> by_id;
+    for (Rows nodes = database_.query("SELECT instance, mesh || '.' || service FROM resources", {}); nodes.next();)
+        by_id.emplace(nodes.text(0), nodes.text(1));
     Rows rows = database_.query(kSql, {static_cast<std::int64_t>(std::min<std::uint64_t>(since_unix_ns, INT64_MAX)),
-                                       telemetry::spans::kHandle.name, static_cast<std::int64_t>(kDurationsMax)});
+                                       telemetry::spans::kDeliver.name, static_cast<std::int64_t>(kDurationsMax)});
     std::map<std::pair<std::string, std::string>, Calls> all;
-    std::optional<std::int64_t> oldest_ns;
-    std::size_t count = 0;
     while (rows.next()) {
-        oldest_ns = rows.integer(4);
-        ++count;
-        std::pair<std::string, std::string> key{rows.text(0), rows.text(1)};
+        std::pair<std::string, std::string> key{rows.text(0), service_of(std::string(rows.text(1)), by_id)};
         if (all.size() >= kRowsMax && !all.contains(key)) continue;
         Calls& calls = all[std::move(key)];
         calls.errors += rows.integer(2) == 2 ? 1U : 0U;
+        calls.first_end_ns = std::min(calls.first_end_ns, rows.integer(4));
         calls.durations_ns.push_back(rows.integer(3));
     }
     if (const auto read = rows.status(); !read) return tl::unexpected(read.error());
@@ -53,17 +60,11 @@ Queries::Answer Queries::services(std::uint64_t since_unix_ns) {
                                        {"to", key.second},
                                        {"count", calls.durations_ns.size()},
                                        {"errors", calls.errors},
+                                       {"since_unix_ms", to_us(calls.first_end_ns) / 1000},
                                        {"p50_us", to_us(percentile(calls.durations_ns, 0.5))},
                                        {"p99_us", to_us(percentile(calls.durations_ns, 0.99))}});
     }
-    json::object out{{"calls", std::move(list)}, {"since_unix_ms", nullptr}};
-    if (oldest_ns) {
-        // All there is since the first span of all, unless the rows did not reach so far.
-        const std::int64_t first =
-            count < kDurationsMax ? database_.integer("SELECT MIN(start_ns) FROM spans") : *oldest_ns;
-        out["since_unix_ms"] = static_cast<std::uint64_t>(std::max<std::int64_t>(first, 0)) / 1'000'000;
-    }
-    return out;
+    return json::object{{"calls", std::move(list)}};
 }
 
 }  // namespace grapevine::console

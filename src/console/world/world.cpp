@@ -346,9 +346,7 @@ void World::on_note(TimelineEvent event, const Moment& at) {
 
 void World::on_message(MessageSample sample, const Moment& at) {
     ++counters_.messages;
-    const auto from = Id::parse(sample.from);
-    const auto to = Id::parse(sample.to);
-    if (from && to && sample.outcome == "acknowledged") count_flow(*from, *to, at);
+    count_flow(sample, at);
     if (!sampling_.take(kSampleRate, at.now)) {
         ++counters_.samples_left_out;
         return;

@@ -14,13 +14,15 @@
 //  4. Alerts are derived and go with their cause. An end that an operator asked for is no more than information.
 //     Directories of one mesh that disagree for kSplitAfter are a split: shorter ones are changes under way.
 //  5. Everything is bounded: nodes (kNodesMax; more are left out, and an alert says so), links by neighbours a node
-//     (kNeighborsMax), flows between meshes (kFlowsMax), samples (kSamplesMax, kSampleRate). A row of one that is gone
+//     (kNeighborsMax), flows of messages (kFlowsMax), samples (kSamplesMax, kSampleRate). A row of one that is gone
 //     goes after kGoneShown, of one of which nothing is known after kUnknownShown.
 //  6. The timeline says once a life that a node joined, when its first digest comes: newcomers tell of everybody whom
 //     they learn of. Of nodes that are older than this console it says nothing.
 //  7. Versions begin at `first`, so that one of another life (which began earlier) is not mistaken for one of this.
 //  8. An idle node says no new digest. So the load of one that can be asked is what it answers; for kAnswerFresh, a
 //     digest of the same life does not replace that.
+//  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
+//     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
 
 #include <array>
 #include <cstddef>
@@ -155,7 +157,10 @@ private:
         base::TimePoint since{};
     };
     struct Flow {
-        std::array<std::uint32_t, 6> from_a{}, from_b{};  // Messages in each kFlowStep, the newest last.
+        using Steps = std::array<std::uint32_t, 6>;  // Messages in each kFlowStep, the newest last.
+        Steps from_a{}, from_b{}, failed_from_a{}, failed_from_b{};
+        base::TimePoint began{};
+        bool within_mesh = false;
     };
 
     Version next() { return version_ = version_ + 1; }
@@ -193,7 +198,10 @@ private:
     [[nodiscard]] std::optional<LinkPath> path_of(const LinkId& link) const;
     void tell_path(const LinkId& link, const LinkRow& row, const Moment& at);
     void put_link(const LinkId& id, const std::optional<LinkRow>& row, const Moment& at);
-    void count_flow(const Id& from, const Id& to, const Moment& at);
+    // world_flows.cpp
+    void count_flow(const MessageSample& message, const Moment& at);
+    [[nodiscard]] std::optional<Id> receiver_of(const Id& from, const MessageSample& message) const;
+    [[nodiscard]] std::optional<LinkRow> row_of_flow(const LinkId& id, const Flow& flow, const Moment& at) const;
     void step_flows(const Moment& at);
     // world_events.cpp
     void tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);

@@ -113,7 +113,7 @@ public:
     virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
     virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
-    // A message that was seen whole. It counts for the links between meshes, and may become a sample.
+    // A message that has its outcome. It counts for a flow, and may become a sample.
     virtual void on_message(MessageSample sample, const Moment& at) = 0;
     virtual void on_experiment(const ExperimentFact& fact, const Moment& at) = 0;
     // Something that the user did here.

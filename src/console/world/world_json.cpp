@@ -136,7 +136,11 @@ json::object link_json(const LinkId& id, const LinkRow& row) {
     out["said_by"] = name(row.said_by);
     out["eager"] = name(row.eager);
     out["rate"] = row.rate;
-    if (id.kind == LinkKind::delivery) out["rate_from_a"] = row.rate_from_a;
+    if (id.kind == LinkKind::delivery) {
+        out["rate_from_a"] = row.rate_from_a;
+        out["failed_from_a"] = row.failed_from_a;
+        out["failed_from_b"] = row.failed_from_b;
+    }
     if (row.path) {
         out["rtt_us"] = row.path->rtt_us;
         if (!row.path->relay.empty()) out["relay"] = text(row.path->relay);

@@ -1,32 +1,19 @@
-// Links: who says them, who is eager on them, and flows of messages between meshes.
+// Links: who says them, who is eager on them, and which path they take.
 
 #include <algorithm>
-#include <numeric>
 
 #include "console/world/world.hpp"
 
 namespace grapevine::console {
 namespace {
 
-constexpr double kFlowSeconds = 60;
-
-LinkId link_of(const base::EndpointId& one, const base::EndpointId& other, LinkKind kind) {
-    return one < other ? LinkId{one, other, kind} : LinkId{other, one, kind};
-}
-
-// Rates and round trips change all the time, so the past does not keep them.
+// Rates and round trips change all the time, so the past does not keep them. It keeps whether a flow failed.
 LinkRow without_figures(LinkRow row) {
     row.rate = row.rate_from_a = 0;
+    row.failed_from_a = row.failed_from_a > 0 ? 1 : 0;
+    row.failed_from_b = row.failed_from_b > 0 ? 1 : 0;
     if (row.path) row.path->rtt_us = 0;
     return row;
-}
-
-// The rate of the last minute; then the oldest step makes room.
-double step(std::array<std::uint32_t, 6>& steps) {
-    const double count = std::accumulate(steps.begin(), steps.end(), 0.0);
-    std::rotate(steps.begin(), steps.begin() + 1, steps.end());
-    steps.back() = 0;
-    return count / kFlowSeconds;
 }
 
 }  // namespace
@@ -166,49 +153,6 @@ void World::on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> 
     refresh(viewer, at);
     relink(viewer, at);
     settle_links(at);
-}
-
-// Only of what passes from one mesh to another (LinkKind::delivery).
-void World::count_flow(const Id& from, const Id& to, const Moment& at) {
-    const NodeRow* sender = nodes_.find(from);
-    const NodeRow* receiver = nodes_.find(to);
-    if (sender == nullptr || receiver == nullptr || sender->digest.mesh == receiver->digest.mesh) return;
-    const LinkId id = link_of(from, to, LinkKind::delivery);
-    auto it = flows_.find(id);
-    if (it == flows_.end()) {
-        if (flows_.size() >= kFlowsMax) {
-            ++counters_.flows_refused;
-            return;
-        }
-        it = flows_.emplace(id, Flow{}).first;
-        const double one = 1 / kFlowSeconds;
-        put_link(id, LinkRow{nodes_.find(id.a)->digest.mesh, Ends::none, Eager::unknown, one, from == id.a ? one : 0},
-                 at);
-    }
-    ++(from == id.a ? it->second.from_a : it->second.from_b).back();
-    flows_step_ = flows_step_.value_or(at.now);
-}
-
-void World::step_flows(const Moment& at) {
-    while (flows_step_ && *flows_step_ + kFlowStep <= at.now) {
-        *flows_step_ += kFlowStep;
-        for (auto it = flows_.begin(); it != flows_.end();) {
-            const double from_a = step(it->second.from_a);
-            const double rate = from_a + step(it->second.from_b);
-            if (rate == 0) {
-                put_link(it->first, std::nullopt, at);
-                it = flows_.erase(it);
-                continue;
-            }
-            const LinkRow* row = links_.find(it->first);
-            LinkRow changed = row != nullptr ? *row : LinkRow{};
-            changed.rate = rate;
-            changed.rate_from_a = from_a;
-            put_link(it->first, changed, at);
-            ++it;
-        }
-        if (flows_.empty()) flows_step_.reset();
-    }
 }
 
 }  // namespace grapevine::console

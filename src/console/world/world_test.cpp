@@ -373,25 +373,6 @@ TEST_F(WorldTest, ALinkIsRelayedWhileEitherEndSaysSo) {
     EXPECT_EQ(world_.at(at_.wall.unix_ms - 500)->links.begin()->second.path->relay, "http://r/");
 }
 
-TEST_F(WorldTest, FlowsBetweenMeshesFadeInAMinute) {
-    view(1, {row_of(1)});
-    DirectoryRow other = row_of(2);
-    other.digest.mesh = "n";
-    world_.on_viewer(id_of(2), "n", at_);
-    world_.on_directory(id_of(2), std::vector{other}, at_);
-    const auto flow = [&] { return world_.links().find({id_of(1), id_of(2), LinkKind::delivery}); };
-    for (int i = 0; i < 120; ++i)
-        world_.on_message(message(1, 2), at_);
-    world_.on_message(message(1, 1), at_);
-    ASSERT_NE(flow(), nullptr);
-    pass(World::kFlowStep);
-    EXPECT_EQ(flow()->rate, 2.0);
-    EXPECT_EQ(flow()->rate_from_a, 2.0);
-    pass(World::kFlowStep * 7);
-    EXPECT_EQ(flow(), nullptr);
-    EXPECT_EQ(world_.links().size(), 0U);
-}
-
 TEST_F(WorldTest, AFaultStandsBesideWhatItCauses) {
     DirectoryRow named = row_of(2);
     named.digest.name = "m.t.2";

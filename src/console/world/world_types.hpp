@@ -103,6 +103,9 @@ struct LinkId {
     LinkKind kind = LinkKind::overlay;
     friend auto operator<=>(const LinkId&, const LinkId&) = default;
 };
+inline LinkId link_of(const base::EndpointId& one, const base::EndpointId& other, LinkKind kind) {
+    return one < other ? LinkId{one, other, kind} : LinkId{other, one, kind};
+}
 // How the packets of a link go, as one of its ends says.
 struct LinkPath {
     std::string relay;  // Its URL; empty: they go directly.
@@ -115,6 +118,8 @@ struct LinkRow {
     Eager eager = Eager::unknown;
     double rate = 0;  // Of deliveries, a second, both ways.
     double rate_from_a = 0;
+    double failed_from_a = 0;  // The parts of these rates that failed.
+    double failed_from_b = 0;
     std::optional<LinkPath> path{};  // Unknown unless an end can be asked.
     friend bool operator==(const LinkRow&, const LinkRow&) = default;
 };
@@ -161,7 +166,7 @@ struct TimelineEvent {
 struct MessageSample {
     std::uint64_t seq = 0;
     std::uint64_t unix_ms = 0;
-    std::string from;  // Ids; `to` is empty where nobody handled it, or nobody says who did.
+    std::string from;  // Ids; `to` is the node to which it was written last, and empty if it reached none.
     std::string to;
     std::string name;  // As it was addressed.
     std::optional<std::uint64_t> bytes;

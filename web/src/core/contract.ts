@@ -45,6 +45,8 @@ export interface LinkRow {
   kind: 'overlay' | 'delivery';
   rate?: number; // Of deliveries, a second, both ways.
   rate_from_a?: number;
+  failed_from_a?: number; // The parts of these rates that failed.
+  failed_from_b?: number;
   rtt_us?: number; // With it the path is known: an end runs on the console's machine.
   relay?: string; // Its URL, if the packets go through one.
 }
@@ -181,11 +183,11 @@ export interface ServiceCall {
   errors: number;
   p50_us: number;
   p99_us: number;
+  since_unix_ms: number; // When the first of them ended.
 }
 
 export interface Services {
   calls: ServiceCall[];
-  since_unix_ms: number | null; // The first of them.
 }
 
 export interface Neighbor {

@@ -31,7 +31,7 @@ export interface Odd {
   slow: number; // Far slower than most to the same name: a handler may be slow by design.
   failed: number;
   longest_us: number;
-  mostly: string; // The id of who handled most of these, or the name that nobody handled.
+  mostly: string; // The id of the node to which most of these went, or the name if they reached none.
 }
 
 // Whether so many traced messages of the last minute failed or were slow that it is worth a look.

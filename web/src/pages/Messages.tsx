@@ -55,7 +55,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
     {
       key: 'to',
       minor: true,
-      name: 'Handled by',
+      name: 'Sent to',
       sort: (m) => m.to,
       cell: (m) => (m.to === '' ? 'nobody' : <Link to={href('nodes', m.to)}>{store.nameOf(m.to)}</Link>),
     },

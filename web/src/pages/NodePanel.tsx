@@ -5,7 +5,7 @@ import { href, useQueryChange } from '../core/route';
 import { useWorld } from '../live/hooks';
 import { linkKey, type WorldStore } from '../live/store';
 import { otherEnd, pairOf, shownAs } from '../topology/links';
-import { LINKS } from '../topology/looks';
+import { isFailing, LINKS } from '../topology/looks';
 import { NodeFacts } from '../topology/Tip';
 import { Link } from '../ui/Link';
 import { NodeActions } from './Actions';
@@ -70,6 +70,7 @@ export function NodePanel({
               {link.kind === 'delivery'
                 ? perSecond(link.rate ?? 0, 'traced messages')
                 : LINKS[shownAs(store, link)].words}
+              {isFailing(link) && <b className="ink-bad">, some fail</b>}
               {link.rtt_us !== undefined && `, ${microseconds(link.rtt_us)}`}
             </small>
           </li>

@@ -8,7 +8,7 @@ import { useMessages } from '../live/messages';
 import { useOverlay } from '../live/overlay';
 import { linkKey } from '../live/store';
 import { endsOf, pairOf, pathText } from '../topology/links';
-import { LINKS, roleOf } from '../topology/looks';
+import { isFailing, LINKS, roleOf } from '../topology/looks';
 import { Empty, Problem } from '../ui/Empty';
 import { Choice, TextFilter } from '../ui/fields';
 import { useEscape } from '../ui/keys';
@@ -34,7 +34,8 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
   const withPath = (link: LinkRow): LinkRow => {
     const last =
       link.kind === 'delivery' &&
-      messages.find((each) => each.to !== '' && pairOf({ a: each.from, b: each.to }) === pairOf(link));
+      !isFailing(link) &&
+      messages.find((each) => each.outcome === 'acknowledged' && pairOf({ a: each.from, b: each.to }) === pairOf(link));
     if (!last || !last.path) return link;
     return {
       ...link,
@@ -70,10 +71,20 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
     {
       key: 'path',
       name: 'Path',
-      sort: (link) => (link.relay ? 4 : 0) + (link.kind === 'delivery' ? 2 : 0) + ((link.rtt_us ?? 0) > FAR_US ? 1 : 0),
+      sort: (link) =>
+        (isFailing(link) ? 8 : 0) +
+        (link.relay ? 4 : 0) +
+        (link.kind === 'delivery' ? 2 : 0) +
+        ((link.rtt_us ?? 0) > FAR_US ? 1 : 0),
       cell: (link) => (
         <span className="short">
-          <PathName path={pathText(link)} />
+          {isFailing(link) ? (
+            <Badge tone="bad" sign="✕">
+              {LINKS.failing.words}
+            </Badge>
+          ) : (
+            <PathName path={pathText(link)} />
+          )}
         </span>
       ),
     },

@@ -17,10 +17,8 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
   const store = useWorld();
   const window = Number(query.get('since') || 300);
   const services = useFetched<Answer>(`/api/services?since_s=${window}`, 5000);
-  const first = services.data?.since_unix_ms ?? null;
-  // What is told of may be younger than the window.
-  const run = first === null ? window : (Date.now() + store.clockAheadMs - first) / 1000;
-  const since = Math.max(1, Math.min(window, run));
+  const now = Date.now() + store.clockAheadMs;
+  const rateOf = (call: ServiceCall): number => call.count / Math.max(1, (now - call.since_unix_ms) / 1000);
   const calls = services.data?.calls ?? [];
   const columns: Column<ServiceCall>[] = [
     { key: 'from', name: 'Caller', sort: (c) => c.from, cell: (c) => c.from },
@@ -30,17 +28,16 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
       sort: (c) => c.to,
       cell: (c) => <Link to={href('messages', '', { q: c.to, sort: '-latency' })}>{c.to}</Link>,
     },
-    { key: 'rate', name: 'Calls', number: true, sort: (c) => c.count, cell: (c) => perSecond(c.count / since) },
+    { key: 'rate', name: 'Calls', number: true, sort: rateOf, cell: (c) => perSecond(rateOf(c)) },
     { key: 'count', minor: true, name: 'All', number: true, sort: (c) => c.count, cell: (c) => count(c.count) },
     {
       key: 'errors',
-      minor: true,
       name: 'Failed',
       number: true,
       sort: (c) => c.errors,
       cell: (c) =>
         c.errors === 0 ? (
-          '–'
+          '0'
         ) : (
           <span className="badge tone-bad">
             <span aria-hidden="true">✕</span> {count(c.errors)}
@@ -54,7 +51,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">
-          Services <small>traced messages that arrived</small>
+          Services <small>traced messages</small>
         </h1>
         <div className="filters">
           <Choice
@@ -77,7 +74,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
         </Empty>
       ) : (
         <>
-          <ServiceMap calls={calls} since={since} />
+          <ServiceMap calls={calls} rateOf={rateOf} />
           <Table
             label="Calls"
             columns={columns}
@@ -95,8 +92,14 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
 
 const CALLS_DRAWN = 40;
 
-function ServiceMap({ calls, since }: { calls: ServiceCall[]; since: number }): React.JSX.Element {
-  const drawn = [...calls].sort((a, b) => b.count - a.count).slice(0, CALLS_DRAWN);
+function ServiceMap({
+  calls,
+  rateOf,
+}: {
+  calls: ServiceCall[];
+  rateOf: (call: ServiceCall) => number;
+}): React.JSX.Element {
+  const drawn = [...calls].sort((a, b) => b.errors - a.errors || b.count - a.count).slice(0, CALLS_DRAWN);
   const names = (of: 'from' | 'to'): string[] => [...new Set(drawn.map((call) => call[of]))].sort();
   const [left, right] = [names('from'), names('to')];
   const height = Math.max(left.length, right.length, 1) * ROW + 10;
@@ -120,26 +123,27 @@ function ServiceMap({ calls, since }: { calls: ServiceCall[]; since: number }): 
               strokeWidth={wide}
               d={`M220 ${y1}C380 ${y1} 380 ${y2} 540 ${y2}`}
             >
-              <title>{`${call.from} → ${call.to}: ${perSecond(call.count / since)}, ${call.errors} failed`}</title>
+              <title>{`${call.from} → ${call.to}: ${perSecond(rateOf(call))}, ${call.errors} failed`}</title>
             </path>
           );
         })}
         {left.map((name) => (
           <text key={name} x="208" y={place(left, name) + 4} textAnchor="end">
             {name} ·{' '}
-            {perSecond(drawn.filter((call) => call.from === name).reduce((sum, call) => sum + call.count, 0) / since)}
+            {perSecond(drawn.filter((call) => call.from === name).reduce((sum, call) => sum + rateOf(call), 0))}
           </text>
         ))}
         {right.map((name) => (
           <text key={name} x="552" y={place(right, name) + 4}>
-            {name} ·{' '}
-            {perSecond(drawn.filter((call) => call.to === name).reduce((sum, call) => sum + call.count, 0) / since)}
+            {name} · {perSecond(drawn.filter((call) => call.to === name).reduce((sum, call) => sum + rateOf(call), 0))}
           </text>
         ))}
       </svg>
       <small>
-        Callers left, called right. Width: how often. Dashed: some failed.
-        {calls.length > drawn.length ? ` The ${drawn.length} most frequent of ${calls.length}.` : ''}
+        Callers left, called right. Width: how often. Red and dashed: some failed.
+        {calls.length > drawn.length
+          ? ` ${drawn.length} of ${calls.length}: those that fail, then the most frequent.`
+          : ''}
       </small>
     </div>
   );

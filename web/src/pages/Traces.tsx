@@ -147,7 +147,8 @@ export function Traces({ query }: { query: URLSearchParams }): React.JSX.Element
 
 export function TracePage({ id, query }: { id: string; query: URLSearchParams }): React.JSX.Element {
   const { jaeger } = useWorld();
-  const trace = useFetched<Trace>(`/api/traces/${encodeURIComponent(id)}`);
+  // Each node exports its spans by itself, so a young trace still grows.
+  const trace = useFetched<Trace>(`/api/traces/${encodeURIComponent(id)}`, 5000);
   const elsewhere = jaegerTrace(jaeger, trace.data?.trace_id ?? '');
   return (
     <section className="page" aria-labelledby="title">

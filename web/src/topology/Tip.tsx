@@ -80,9 +80,7 @@ export function LinkFacts({ link, store }: { link: LinkRow; store: WorldStore })
   const isNow = useLive().store === store;
   const { messages } = useMessages();
   const last =
-    link.kind === 'delivery' && isNow
-      ? messages.find((each) => each.to !== '' && isBetween(store, each, link.a, link.b))
-      : undefined;
+    link.kind === 'delivery' && isNow ? messages.find((each) => isBetween(store, each, link.a, link.b)) : undefined;
   return (
     <>
       <p className="subject">{linkSentence(link, (id) => store.nameOf(id))}</p>

@@ -29,20 +29,31 @@ export interface Flow {
   from: string;
   to: string;
   rate: number; // Messages a second.
+  failed: number; // The part of that rate that failed.
 }
 
-export function flowsOf({ a, b, rate = 0, rate_from_a: fromA = rate }: LinkRow): Flow[] {
+// The direction that fails most is first.
+export function flowsOf(link: LinkRow): Flow[] {
+  const { a, b, rate = 0, rate_from_a: fromA = rate } = link;
   return [
-    { from: a, to: b, rate: fromA },
-    { from: b, to: a, rate: rate - fromA },
-  ].filter((flow) => flow.rate > 1e-9);
+    { from: a, to: b, rate: fromA, failed: link.failed_from_a ?? 0 },
+    { from: b, to: a, rate: rate - fromA, failed: link.failed_from_b ?? 0 },
+  ]
+    .filter((flow) => flow.rate > 1e-9)
+    .sort((x, y) => y.failed - x.failed);
+}
+
+// ", 40% failed"; empty if none did.
+export function failedText({ rate, failed }: Pick<Flow, 'rate' | 'failed'>): string {
+  return failed > 0 ? `, ${Math.max(1, Math.round((100 * failed) / rate))}% failed` : '';
 }
 
 export function linkSentence(link: LinkRow, nameOf: (id: string) => string): string {
   const [a, b] = [nameOf(link.a), nameOf(link.b)];
   if (link.kind === 'delivery') {
     const flows = flowsOf(link).map(
-      ({ from, to, rate }) => `${nameOf(from)} → ${nameOf(to)}: ${perSecond(rate, 'traced messages')}`,
+      (flow) =>
+        `${nameOf(flow.from)} → ${nameOf(flow.to)}: ${perSecond(flow.rate, 'traced messages')}${failedText(flow)}`,
     );
     return flows.join('; ') || `${a} – ${b}: messages`;
   }
@@ -61,7 +72,7 @@ export function pathText(link: LinkRow): string {
 // Whether a message went between these two, either way. Each is the id of a node or the name of a mesh.
 export function isBetween(store: WorldStore, message: MessageSample, one: string, other: string): boolean {
   const is = (id: string, end: string): boolean => id === end || store.nodes.get(id)?.mesh === end;
-  // One that nobody handled counts for whom it was meant.
+  // One that reached nobody counts for whom it was meant.
   const goesTo = (end: string): boolean =>
     message.to === ''
       ? `${store.nodes.get(end)?.name ?? end}.`.startsWith(`${message.name}.`) || message.name.startsWith(`${end}.`)

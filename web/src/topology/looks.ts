@@ -1,4 +1,4 @@
-// What things look like. A colour has one meaning: green is well, amber is in doubt, red is down, grey is not known or not
+// What things look like. A colour has one meaning: green is well, amber is in doubt, red is down or failing, grey is not known or not
 // there, blue is messages, violet is a relay, and pink is a fault that somebody made. A type is a shape, and has no colour.
 // Each state has a sign and each link a pattern, so that colour never stands alone. All views read this one table.
 
@@ -77,7 +77,7 @@ export function loadOf(
   return parts.length === 0 ? null : Math.max(...parts);
 }
 
-export type LinkLook = 'eager' | 'half' | 'lazy' | 'plain' | 'relayed' | 'disputed' | 'delivery' | 'hurt';
+export type LinkLook = 'eager' | 'half' | 'lazy' | 'plain' | 'relayed' | 'disputed' | 'delivery' | 'failing' | 'hurt';
 
 // `ink` is a custom property of the style sheet.
 export const LINKS: Record<LinkLook, { words: string; ink: string; width: number; dash: number[] }> = {
@@ -88,16 +88,24 @@ export const LINKS: Record<LinkLook, { words: string; ink: string; width: number
   relayed: { words: 'through a relay', ink: '--relay', width: 2, dash: [10, 3, 2, 3] },
   disputed: { words: 'only one end has it', ink: '--mark-warn', width: 1.6, dash: [5, 4] },
   delivery: { words: 'messages between meshes', ink: '--accent', width: 1.6, dash: [] },
+  failing: { words: 'messages fail', ink: '--bad', width: 2.4, dash: [7, 4] },
   hurt: { words: 'hurt on purpose', ink: '--fault', width: 3, dash: [6, 4] },
 };
 
-export function lookOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager' | 'relay'>): LinkLook {
+type Role = Pick<LinkRow, 'kind' | 'said_by' | 'eager' | 'failed_from_a' | 'failed_from_b'>;
+
+// Some of its traced messages of the last minute failed.
+export function isFailing({ failed_from_a: fromA = 0, failed_from_b: fromB = 0 }: Role): boolean {
+  return fromA + fromB > 0;
+}
+
+export function lookOf(link: Role & Pick<LinkRow, 'relay'>): LinkLook {
   return link.relay ? 'relayed' : roleOf(link);
 }
 
 // What it is for, whatever its path.
-export function roleOf(link: Pick<LinkRow, 'kind' | 'said_by' | 'eager'>): LinkLook {
-  if (link.kind === 'delivery') return 'delivery';
+export function roleOf(link: Role): LinkLook {
+  if (link.kind === 'delivery') return isFailing(link) ? 'failing' : 'delivery';
   if (link.said_by !== 'both') return 'disputed';
   if (link.eager === 'both') return 'eager';
   if (link.eager === 'neither') return 'lazy';

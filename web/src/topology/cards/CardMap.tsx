@@ -9,7 +9,8 @@ import { linkKey } from '../../live/store';
 import { Link } from '../../ui/Link';
 import { ARROWS, nextInDirection } from '../arrows';
 import { lineStyle } from '../Legend';
-import { flowsOf, otherEnd, pairOf, shownAs, standingOf } from '../links';
+import { failedText, flowsOf, otherEnd, pairOf, shownAs, standingOf } from '../links';
+import { isFailing, LINKS } from '../looks';
 import { censusOf, meshFlows } from '../meshes/census';
 import { Capacity, Counts } from '../meshes/Figures';
 import { Tip, type Pointed } from '../Tip';
@@ -21,11 +22,11 @@ import { cardClass, NodeCard } from './NodeCard';
 const boxStyle = ({ x, y, width, height }: Box): React.CSSProperties => ({ left: x, top: y, width, height });
 
 function pathOf(link: LinkRow, a: CardPlace, b: CardPlace): string {
+  const [from, to] = flowsOf(link)[0]?.from === link.b ? [b, a] : [a, b];
   if (a.lane === b.lane)
-    return curveOf(a, b)
+    return curveOf(from, to)
       .map(({ x, y }, i) => `${'MC  '[i]}${x} ${y}`)
       .join('');
-  const [from, to] = flowsOf(link)[0]?.from === link.b ? [b, a] : [a, b];
   return routeOf(from, to)
     .map(({ x, y }, i) => `${i === 0 ? 'M' : 'L'}${x} ${y}`)
     .join('');
@@ -68,7 +69,9 @@ export function CardMap({
     const next = nextInDirection(plan.cards, from, ...arrow);
     if (next) box.current?.querySelector<HTMLElement>(`[data-node="${CSS.escape(next)}"]`)?.focus();
   };
-  const lines = [...links].flatMap((link) => {
+  // A flow within a mesh may run along a link of the overlay, and is drawn over it.
+  const ordered = [...links].sort((x, y) => Number(isFailing(x)) - Number(isFailing(y)));
+  const lines = ordered.flatMap((link) => {
     const [a, b] = [plan.cards.get(link.a), plan.cards.get(link.b)];
     const [key, look, pair] = [linkKey(link), shownAs(store, link), pairOf(link)];
     const lit = pair === selectedLink || key === pointed?.link || link.a === focus || link.b === focus;
@@ -85,7 +88,7 @@ export function CardMap({
         onPointerLeave={() => setPointed(null)}
         onClick={() => onSelectLink(pair)}
       >
-        <path d={d} style={lineStyle(look)} markerEnd={look === 'delivery' ? 'url(#arrow)' : undefined} />
+        <path d={d} style={lineStyle(look)} markerEnd={link.kind === 'delivery' ? `url(#arrow-${look})` : undefined} />
         <path d={d} className="reach" />
       </g>
     );
@@ -106,14 +109,15 @@ export function CardMap({
                   flows
                     .filter(({ from }) => from === lane.mesh)
                     .slice(0, 1)
-                    .map(({ from, to, rate }) => (
+                    .map(({ from, to, rate, failed }) => (
                       <Link
                         key={to}
-                        className="lane-flow"
+                        className={failed > 0 ? 'lane-flow failing' : 'lane-flow'}
                         to={href('messages', '', { between: `${from},${to}` })}
                         title="Traced messages"
                       >
                         {perSecond(rate)} to {to}
+                        {failedText({ rate, failed })}
                       </Link>
                     ))}
                 <Capacity census={census} />
@@ -124,18 +128,22 @@ export function CardMap({
       {width > 0 && (
         <>
           <svg className="wires" width={width} height={plan.height} aria-hidden="true">
-            <marker
-              id="arrow"
-              viewBox="0 0 6 6"
-              refX="6"
-              refY="3"
-              markerWidth="7"
-              markerHeight="7"
-              markerUnits="userSpaceOnUse"
-              orient="auto"
-            >
-              <path d="M0 0 6 3 0 6Z" />
-            </marker>
+            {(['delivery', 'failing'] as const).map((look) => (
+              <marker
+                key={look}
+                id={`arrow-${look}`}
+                style={{ fill: `var(${LINKS[look].ink})` }}
+                viewBox="0 0 6 6"
+                refX="6"
+                refY="3"
+                markerWidth="7"
+                markerHeight="7"
+                markerUnits="userSpaceOnUse"
+                orient="auto"
+              >
+                <path d="M0 0 6 3 0 6Z" />
+              </marker>
+            ))}
             {lines}
             {[...plan.cards].map(([id, card]) => {
               const { x, y } = portOf(card);

@@ -1,13 +1,14 @@
 // Draws the graph on a canvas: lanes, links, nodes, names. It needs no WebGL, and no graphics processor.
 //
 // 1. Of up to FEW_LINKS, all links are drawn. Of more, only those of the node that is pointed at or selected, and those
-//    that are news: hurt, relayed, or messages between meshes, as long as these are few.
+//    that are news: hurt, relayed, or messages between meshes, as long as these are few. Failing flows are always drawn,
+//    and on top.
 // 2. Each look of a node is drawn once, and then copied.
 
 import type { LinkRow } from '../../core/contract';
 import { linkKey, type HeldNode, type WorldStore } from '../../live/store';
 import { otherEnd, pairOf, shownAs } from '../links';
-import { HEALTH, healthOf, isCalm, LINKS, loadOf, runs, shapeOf, type Health } from '../looks';
+import { HEALTH, healthOf, isCalm, isFailing, LINKS, loadOf, runs, shapeOf, type Health } from '../looks';
 import { toScreen, type Camera, type Size } from './camera';
 import { LABEL_HEIGHT } from './labels';
 import { bendOf, REACH, type Layout } from './layout';
@@ -39,7 +40,9 @@ export function radiusOf({ plan, camera: { k } }: Pick<Picture, 'plan' | 'camera
 export function linksToDraw({ store, plan, hovered, selected, selectedLink }: Picture): LinkRow[] {
   const placed = (link: LinkRow): boolean => plan.places.has(link.a) && plan.places.has(link.b);
   const all = [...store.links.values()].filter(placed);
-  if (all.length <= FEW_LINKS) return all;
+  const failing = all.filter(isFailing).slice(0, FEW_LINKS);
+  const withFailing = (links: LinkRow[]): LinkRow[] => [...links.filter((link) => !failing.includes(link)), ...failing];
+  if (all.length <= FEW_LINKS) return withFailing(all);
   const few = (keys: Iterable<string>, most: number): LinkRow[] => {
     const links = store.linksBy(keys).filter(placed);
     return links.length <= most ? links : [];
@@ -49,14 +52,14 @@ export function linksToDraw({ store, plan, hovered, selected, selectedLink }: Pi
   );
   const ends = [hovered, selected, selectedLink?.split('-')[0], ...(suspects.length <= FEW_FLOWS ? suspects : [])];
   const own = ends.flatMap((id) => store.linksOf(id ?? '')).filter(placed);
-  return [
+  return withFailing([
     ...new Set([
       ...few(store.deliveries, FEW_FLOWS),
       ...few(store.relayed, FEW_LINKS),
       ...few(store.hurtLinks.keys(), FEW_LINKS),
       ...own,
     ]),
-  ];
+  ]);
 }
 
 export class Painter {
@@ -131,7 +134,7 @@ export class Painter {
       const bend = bendOf(
         a,
         b,
-        link.kind === 'overlay' ? plan.lanes.find((lane) => lane.mesh === link.mesh) : undefined,
+        store.nodes.get(link.b)?.mesh === link.mesh ? plan.lanes.find((lane) => lane.mesh === link.mesh) : undefined,
       );
       this.curves.set(linkKey(link), { a, bend, b });
       const lit = link.a === focus || link.b === focus || pairOf(link) === selectedLink;

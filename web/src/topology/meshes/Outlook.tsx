@@ -5,7 +5,7 @@ import { href } from '../../core/route';
 import { useSeconds, useWorld } from '../../live/hooks';
 import type { WorldStore } from '../../live/store';
 import { Link } from '../../ui/Link';
-import type { Flow } from '../links';
+import { failedText, type Flow } from '../links';
 import { HEALTH, healthOf } from '../looks';
 import type { ViewProps } from '../view';
 import { meshFlows, worstNodes } from './census';
@@ -105,7 +105,7 @@ export function Ribbons({ store, mesh }: { store: WorldStore; mesh: string }): R
         Between meshes{' '}
         {flows.length > RIBBONS && (
           <small>
-            busiest {RIBBONS} of {flows.length}
+            {RIBBONS} of {flows.length}
           </small>
         )}
       </h2>
@@ -118,10 +118,11 @@ export function Ribbons({ store, mesh }: { store: WorldStore; mesh: string }): R
           role="group"
           aria-label="Senders left, receivers right"
         >
-          {ribbons.map(({ from, to, rate, left, right, width }) => (
+          {ribbons.map(({ from, to, rate, failed, left, right, width }) => (
             <Link key={`${from} ${to}`} to={href('messages', '', { between: `${from},${to}` })}>
-              <title>{`${from} → ${to}: ${perSecond(rate, 'traced messages')}`}</title>
+              <title>{`${from} → ${to}: ${perSecond(rate, 'traced messages')}${failedText({ rate, failed })}`}</title>
               <path
+                className={failed > 0 ? 'failing' : undefined}
                 d={`M${NAME} ${left}C${WIDTH / 2} ${left} ${WIDTH / 2} ${right} ${WIDTH - NAME} ${right}`}
                 strokeWidth={Math.max(1.5, width - 1)}
               />

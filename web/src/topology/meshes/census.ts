@@ -74,14 +74,15 @@ export function worstNodes(store: WorldStore, mesh: string): HeldNode[] {
     .sort((a, b) => healthRank(a) - healthRank(b) || a.since_unix_ms - b.since_unix_ms || (a.name < b.name ? -1 : 1));
 }
 
-// From mesh to mesh, the busiest first.
+// From one mesh to another: those that fail first, then the busiest.
 export function meshFlows(store: WorldStore): Flow[] {
   const flows = new Map<string, Flow>();
-  for (const { from: sender, to: receiver, rate } of store.linksBy(store.deliveries).flatMap(flowsOf)) {
+  for (const { from: sender, to: receiver, rate, failed } of store.linksBy(store.deliveries).flatMap(flowsOf)) {
     const [from, to] = [store.nodes.get(sender)?.mesh, store.nodes.get(receiver)?.mesh];
-    if (from === undefined || to === undefined) continue;
+    if (from === undefined || to === undefined || from === to) continue;
     const key = `${from} ${to}`;
-    flows.set(key, { from, to, rate: rate + (flows.get(key)?.rate ?? 0) });
+    const sum = flows.get(key) ?? { rate: 0, failed: 0 };
+    flows.set(key, { from, to, rate: sum.rate + rate, failed: sum.failed + failed });
   }
-  return [...flows.values()].sort((a, b) => b.rate - a.rate || byName(a.from, b.from));
+  return [...flows.values()].sort((a, b) => b.failed - a.failed || b.rate - a.rate || byName(a.from, b.from));
 }

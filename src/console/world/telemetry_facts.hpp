@@ -1,0 +1,17 @@
+#pragma once
+
+// Reads what the world needs from the telemetry that nodes export to this console.
+
+#include <vector>
+
+#include "console/world/world_input.hpp"
+#include "otlp/decode.hpp"
+
+namespace grapevine::console {
+
+// One message for each span `mesh.deliver` with an outcome. Only the sender's span is used: a message that fails has no
+// other, and its receiver may export elsewhere. Nodes trace only some messages (docs/telemetry.md), so counts are a
+// lower bound.
+std::vector<MessageSample> messages_in(const otlp::Decoded<otlp::SpanRow>& spans);
+
+}  // namespace grapevine::console

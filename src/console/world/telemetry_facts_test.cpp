@@ -1,0 +1,28 @@
+#include "console/world/telemetry_facts.hpp"
+
+#include <gtest/gtest.h>
+
+#include "console/collector/store_testing.hpp"
+
+namespace grapevine::console {
+namespace {
+
+using namespace testing;
+
+TEST(TelemetryFacts, AMessageIsKnownFromItsSendersSpanAlone) {
+    otlp::SpanRow sent = span_of(1, 1, 0, "mesh.deliver", 5 * kSecond, 250'000);
+    sent.attributes = {attribute("name", "m.t"), attribute("outcome", "acknowledged"), attribute("size_bytes", "200"),
+                       attribute("path", "direct 127.0.0.1:7"), attribute("peer_id", "receiver")};
+    otlp::SpanRow lost = span_of(2, 1, 0, "mesh.deliver");
+    lost.attributes = {attribute("name", "n.t"), attribute("outcome", "unreachable")};
+    const auto messages =
+        messages_in(spans_of({sent, span_of(1, 2, 1, "mesh.deliver.handle"), lost}, resource_of("t", "sender")));
+    ASSERT_EQ(messages.size(), 2U);
+    EXPECT_EQ(messages[0], (MessageSample{0, 5000, "sender-id", "receiver", "m.t", 200, "direct 127.0.0.1:7", 250,
+                                          "acknowledged", sent.trace_id}));
+    EXPECT_EQ(messages[1].to, "");
+    EXPECT_EQ(messages[1].outcome, "unreachable");
+}
+
+}  // namespace
+}  // namespace grapevine::console
