@@ -43,9 +43,15 @@ public:
           base::Duration gap)
         : runtime_(runtime), console_(console), fabric_(fabric), gap_(gap), next_(runtime.now()) {
         turn();
+        export_health();
     }
 
 private:
+    void export_health() {
+        fabric_.export_health(console_.input(), console_.moment());
+        runtime_.at(runtime_.now() + std::chrono::minutes(1), {}, [this] { export_health(); });
+    }
+
     void turn() {
         for (const base::TimePoint now = runtime_.now(); next_ <= now; next_ += gap_)
             fabric_.step(console_.input(), console_.moment());

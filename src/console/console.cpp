@@ -78,6 +78,7 @@ public:
         guests.policy.identity = std::move(identity_);
         guests.policy.stream_ended = [this](HttpExchange exchange) { live_.on_close(exchange); };
         guests.on_spans = [this](const auto& spans) { on_spans(spans); };
+        guests.on_points = [this](const auto& points) { on_points(points); };
         guests.routes = api_.routes();
         for (HttpRoute& route : actions_.routes())
             guests.routes.push_back(std::move(route));
@@ -238,6 +239,12 @@ private:
         changed();
     }
 
+    void on_points(const otlp::Decoded<otlp::PointRow>& points) {
+        for (const auto& [node, issues] : issues_in(points))
+            world_.on_exported_issues(node, issues, moment());
+        changed();
+    }
+
     // One timer for whatever is due first.
     void arm() {
         auto due = base::earliest(world_.next_deadline(), live_.next_deadline());
@@ -352,12 +359,11 @@ private:
     void remember(const AlertNotice& notice) {
         if (notice.event == AlertNotice::Event::ends) {
             const std::uint64_t since = notice.alert.since_unix_ms;
-            const std::string subject = notice.alert.subject.substr(0, notice.alert.subject.find(' '));
-            const bool of_node = base::EndpointId::parse(subject).has_value();
+            const auto node = node_of(notice.alert);
             world_.on_note({0,
                             0,
                             "alert_over",
-                            of_node ? subject : "",
+                            node ? node->hex() : "",
                             notice.mesh,
                             notice.alert.text + "; no alert any more after " +
                                 std::to_string((notice.unix_ms - std::min(since, notice.unix_ms)) / 1000) + " s",

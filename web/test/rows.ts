@@ -24,6 +24,7 @@ export function node(id: string, more: Partial<NodeRow> = {}): NodeRow {
     peers: 1,
     suspected_by: [],
     here: true,
+    health_known: true,
     since_unix_ms: 0,
     trouble: 'member',
     supervised: true,

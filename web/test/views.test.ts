@@ -90,6 +90,7 @@ describe('formats', () => {
 
 const row = (more: Partial<NodeRow>): NodeRow => ({
   id: 'abc',
+  health_known: true,
   name: 'mesh1.broker.abc',
   mesh: 'mesh1',
   type: 'broker',
@@ -119,6 +120,7 @@ const row = (more: Partial<NodeRow>): NodeRow => ({
 describe('looks', () => {
   it('never calls well what is not known to be', () => {
     expect(healthOf(row({}))).toBe('well');
+    expect(healthOf(row({ health_known: false }))).toBe('unasked');
     expect(healthOf(row({ trouble: 'over' }))).toBe('over');
     expect(healthOf(row({ trouble: 'something new' as 'member' }))).toBe('unknown');
     expect(healthRank(row({ trouble: 'dead' }))).toBeLessThan(healthRank(row({ trouble: 'over' })));

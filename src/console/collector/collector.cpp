@@ -84,6 +84,7 @@ public:
 
     base::Status listen(CollectorGuests guests) override {
         receiver_.on_spans(std::move(guests.on_spans));
+        receiver_.on_points(std::move(guests.on_points));
         std::vector<HttpRoute> routes = receiver_.routes();
         for (std::vector<HttpRoute> more : {api_.routes(), std::move(guests.routes)})
             routes.insert(routes.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));

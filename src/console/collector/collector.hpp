@@ -33,7 +33,8 @@ struct CollectorConfig {
 struct CollectorGuests {
     std::vector<HttpRoute> routes{};  // After the collector's own.
     HttpPolicy policy{};
-    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};  // Those that were stored.
+    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Those that were stored.
+    std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Likewise.
 };
 
 class Collector {

@@ -65,7 +65,9 @@ HttpResponse OtlpReceiver::receive(const HttpRequest& request, Decode decode) {
     counters_.refused += decoded->refused + added->refused;
     counters_.cut += decoded->cut + added->cut;
     if constexpr (std::is_same_v<std::decay_t<decltype(*decoded)>, otlp::Decoded<otlp::SpanRow>>) {
-        if (tap_) tap_(*decoded);
+        if (on_spans_) on_spans_(*decoded);
+    } else if constexpr (std::is_same_v<std::decay_t<decltype(*decoded)>, otlp::Decoded<otlp::PointRow>>) {
+        if (on_points_) on_points_(*decoded);
     }
     HttpResponse response;
     response.content_type = kProtobuf;

@@ -41,8 +41,9 @@ public:
     OtlpReceiver(const OtlpReceiver&) = delete;
     OtlpReceiver& operator=(const OtlpReceiver&) = delete;
 
-    // Told of the spans that were stored.
-    void on_spans(std::function<void(const otlp::Decoded<otlp::SpanRow>&)> tap) { tap_ = std::move(tap); }
+    // Told of the spans and points that were stored.
+    void on_spans(std::function<void(const otlp::Decoded<otlp::SpanRow>&)> tap) { on_spans_ = std::move(tap); }
+    void on_points(std::function<void(const otlp::Decoded<otlp::PointRow>&)> tap) { on_points_ = std::move(tap); }
     std::vector<HttpRoute> routes();
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
@@ -54,7 +55,8 @@ private:
     Store& store_;
     io::Log& log_;
     std::function<base::WallTime()> wall_now_;
-    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> tap_;
+    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans_;
+    std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points_;
     Counters counters_;
 };
 

@@ -7,7 +7,7 @@ namespace {
 
 AlertNotice notice_of(const World& world, const AlertRow& alert, const Moment& at) {
     AlertNotice notice{AlertNotice::Event::begins, alert, {}, {}, at.wall.unix_ms};
-    const auto id = base::EndpointId::parse(alert.subject);
+    const auto id = node_of(alert);
     if (const NodeRow* node = id ? world.nodes().find(*id) : nullptr; node != nullptr) {
         notice.node = node->digest.name;
         notice.mesh = node->digest.mesh;

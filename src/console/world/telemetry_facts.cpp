@@ -4,7 +4,10 @@
 #include <charconv>
 #include <utility>
 
+#include "base/encoding.hpp"
+#include "console/world/node_words.hpp"
 #include "telemetry/catalogue.hpp"
+#include "telemetry/metric_catalogue.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -39,6 +42,22 @@ std::vector<MessageSample> messages_in(const otlp::Decoded<otlp::SpanRow>& spans
         message.bytes = number_of(span.attributes, "size_bytes");
         message.path = value_of(span.attributes, "path");
         message.trace_id = span.trace_id;
+    }
+    return out;
+}
+
+std::map<base::EndpointId, std::vector<IssueFact>> issues_in(const otlp::Decoded<otlp::PointRow>& points) {
+    std::map<base::EndpointId, std::vector<IssueFact>> out;
+    for (const otlp::PointRow& point : points.rows) {
+        if (point.metric != telemetry::metrics::kHealthIssues.name) continue;
+        const auto node = base::EndpointId::parse(points.resources.at(point.resource).find("service.instance.id"));
+        if (!node) continue;
+        std::vector<IssueFact>& issues = out[*node];
+        const std::string code = base::printable(value_of(point.attributes, "code"));
+        if (point.value <= 0 || code.empty() || issues.size() >= kIssuesOfAnswerMax) continue;
+        const bool is_critical = value_of(point.attributes, "severity") == "critical";
+        issues.push_back({code, "", is_critical ? Severity::critical : Severity::warning,
+                          "reports " + code + "; grapevine health on its machine says why"});
     }
     return out;
 }

@@ -2,6 +2,7 @@
 
 // Reads what the world needs from the telemetry that nodes export to this console.
 
+#include <map>
 #include <vector>
 
 #include "console/world/world_input.hpp"
@@ -13,5 +14,9 @@ namespace grapevine::console {
 // other, and its receiver may export elsewhere. Nodes trace only some messages (docs/telemetry.md), so counts are a
 // lower bound.
 std::vector<MessageSample> messages_in(const otlp::Decoded<otlp::SpanRow>& spans);
+
+// The health issues of each node that exports the gauge `mesh.health.issues`; none if it is healthy. The gauge has only
+// codes and severities, so the text says where the cause can be read.
+std::map<base::EndpointId, std::vector<IssueFact>> issues_in(const otlp::Decoded<otlp::PointRow>& points);
 
 }  // namespace grapevine::console

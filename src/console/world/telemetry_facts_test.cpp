@@ -24,5 +24,21 @@ TEST(TelemetryFacts, AMessageIsKnownFromItsSendersSpanAlone) {
     EXPECT_EQ(messages[1].outcome, "unreachable");
 }
 
+TEST(TelemetryFacts, IssuesAreTheCodesWhoseGaugeIsNotZero) {
+    const auto issue = [](const char* code, double count) {
+        otlp::PointRow point = gauge("mesh.health.issues", count, kNow);
+        point.attributes = {attribute("code", code), attribute("severity", "critical")};
+        return point;
+    };
+    const base::EndpointId node{{7}};
+    const otlp::ResourceRow resource{{attribute("service.instance.id", node.hex())}};
+    EXPECT_TRUE(issues_in(points_of({gauge("other", 1, kNow)}, resource)).empty()) << "its health is not known";
+    EXPECT_TRUE(issues_in(points_of({issue("overloaded", 0)}, resource)).at(node).empty());
+    const auto issues = issues_in(points_of({issue("overloaded", 0), issue("of_a_later_release", 2)}, resource));
+    ASSERT_EQ(issues.at(node).size(), 1U);
+    EXPECT_EQ(issues.at(node)[0].code, "of_a_later_release");
+    EXPECT_EQ(issues.at(node)[0].severity, Severity::critical);
+}
+
 }  // namespace
 }  // namespace grapevine::console

@@ -23,7 +23,7 @@ bool is_worse(const Standing& a, const Standing& b) {
 }
 
 std::string name_of(const World& world, const AlertRow& alert) {
-    const auto id = base::EndpointId::parse(alert.subject);
+    const auto id = node_of(alert);
     const NodeRow* node = id ? world.nodes().find(*id) : nullptr;
     return node == nullptr || node->digest.name.empty() ? alert.subject.substr(0, 10) : node->digest.name;
 }
@@ -40,6 +40,11 @@ std::string words_of_well(const World& world) {
 
 std::string words_of_unknown(const World& world) {
     const std::size_t unheard = world.unheard();
+    if (unheard == 0 && world.health_unknown() > 0) {
+        return "no problem is known, but the health of " + counted(world.health_unknown(), "member", "members") +
+               " is unknown: only a node that has a control socket here, or exports its metrics to this console, tells "
+               "it";
+    }
     return "not all is known yet" +
            (unheard == 0
                 ? std::string()
@@ -125,7 +130,7 @@ Verdict verdict_of(const World& world) {
         else
             standing.push_back({key, row});
     });
-    bool known = world.meshes().size() > 0 && world.unheard() == 0;
+    bool known = world.meshes().size() > 0 && world.unheard() == 0 && world.health_unknown() == 0;
     bool runs = false;
     world.meshes().each([&](const std::string&, const MeshRow& mesh) {
         known = known && (mesh.known || mesh.over);

@@ -5,8 +5,9 @@
 //
 // Rules
 //  1. What is wrong with a node is one thing, the worst: by the directory's word, the supervisor's and its budgets.
-//  2. The fabric is as bad as its worst alert that no operator has seen. All is well only if something is known and
-//     there is no other alert; a source that is down, a mesh of which nothing is known and a split are alerts.
+//  2. The fabric is as bad as its worst alert that no operator has seen. All is well only if something is known,
+//     the health of every member is known, and there is no other alert; a source that is down, a mesh of
+//     which nothing is known and a split are alerts.
 //  3. One sentence names the offender; of several nodes that are down, the first ones.
 
 #include <cstddef>

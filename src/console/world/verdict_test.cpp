@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "console/world/alert_notices.hpp"
+#include "console/world/world_metrics.hpp"
 #include "console/world/world_testing.hpp"
 
 namespace grapevine::console {
@@ -18,6 +20,8 @@ protected:
             rows.push_back(row_of(node));
         world_.on_viewer(id_of(1), "m", at_);
         world_.on_directory(id_of(1), rows, at_);
+        for (const DirectoryRow& row : rows)
+            world_.on_exported_issues(row.id, {}, at_);
     }
     void die(std::uint32_t node) { world_.on_event(id_of(1), {Kind::died, id_of(node), "", {id_of(1)}, ""}, at_); }
 
@@ -92,6 +96,43 @@ TEST_F(VerdictTest, NothingIsWellUntilAllHereHaveAnswered) {
     EXPECT_EQ(verdict_of(world_).text, "not all is known yet: 1 node on this machine has not answered");
     world_.on_unheard(0);
     EXPECT_EQ(verdict_of(world_).overall, Overall::well);
+}
+
+TEST_F(VerdictTest, ANodeElsewhereIsOnlyWellWhileItExportsThat) {
+    view();
+    world_.on_row(id_of(1), row_of(6), at_);
+    EXPECT_EQ(verdict_of(world_).overall, Overall::unknown);
+    EXPECT_NE(verdict_of(world_).text.find("the health of 1 member is unknown"), std::string::npos);
+    const std::vector<IssueFact> ill{{"not_reachable", "", Severity::critical, "reports not_reachable"}};
+    world_.on_exported_issues(id_of(6), ill, at_);
+    EXPECT_EQ(verdict_of(world_).overall, Overall::critical);
+    EXPECT_EQ(verdict_of(world_).text, "m.t.6: reports not_reachable");
+    world_.on_event(id_of(1), {Kind::left, id_of(6), ""}, at_);
+    world_.on_exported_issues(id_of(6), ill, at_);
+    world_.on_exported_issues(id_of(1), ill, at_);
+    EXPECT_EQ(verdict_of(world_).overall, Overall::well) << "one has left, and the other is asked itself";
+    world_.on_exported_issues(id_of(2), ill, at_);
+    at_.now += World::kExportFresh;
+    world_.on_deadline(at_);
+    EXPECT_EQ(verdict_of(world_).overall, Overall::unknown);
+    EXPECT_EQ(world_.health_unknown(), 4U);
+    EXPECT_EQ(world_.alerts().size(), 0U);
+}
+
+TEST_F(VerdictTest, AnIssueWithASubjectNamesItsNodeInNoticesAndMetrics) {
+    view();
+    world_.on_issues(id_of(1), std::vector<IssueFact>{{"delivery_failing", "n", Severity::warning, "no UDP"}}, at_);
+    EXPECT_EQ(verdict_of(world_).text, "m.t.1: no UDP");
+    AlertNotices notices;
+    EXPECT_TRUE(notices.look(world_, at_).empty());
+    at_.now += AlertNotices::kSteady;
+    EXPECT_EQ(notices.look(world_, at_).at(0).node, "m.t.1");
+    OpenMetrics metrics;
+    add_world(metrics, world_, at_);
+    const std::string line = R"(grapevine_alert{kind="delivery_failing",severity="warning",mesh="m",type="t",)"
+                             R"(node="m.t.1",id=")" +
+                             id_of(1).hex() + R"(",subject="n"} 1)";
+    EXPECT_NE(metrics.text().find(line), std::string::npos) << metrics.text();
 }
 
 TEST(Trouble, IsTheWorstOfAll) {

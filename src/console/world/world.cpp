@@ -9,6 +9,13 @@ bool is_drawn_state(NodeState state) {
     return state == NodeState::member || state == NodeState::suspected;
 }
 
+// One that has ended has no health, even if its mesh does not know that yet.
+std::size_t count_health_unknown(const NodeRow* row) {
+    return row != nullptr && is_drawn_state(row->state) && !row->health_known && row->process != ProcessState::ended
+               ? 1
+               : 0;
+}
+
 }  // namespace
 
 World::World(Version first, const Moment& at) : version_(first), first_(first), began_(at.wall), past_(at.wall) {
@@ -91,9 +98,9 @@ void World::on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at)
         refresh_unknown_mesh(viewer, at);
         return;
     }
-    const View view = std::move(it->second);
+    View view = std::move(it->second);
     views_.erase(it);
-    clear_issues(view);
+    set_issues(viewer, {}, view.issues, at);
     for (const auto& [id, accusers] : view.members)
         refresh(id, at);
     refresh(viewer, at);
@@ -223,8 +230,10 @@ void World::refresh(const Id& id, const Moment& at) {
     row.ended = info.ended;
     row.end_was_asked = info.end_was_asked;
     const auto view = views_.find(id);
-    row.here = (view != views_.end() && view->second.seat == Seat::here) ||
-               (info.process != ProcessState::none && info.process != ProcessState::ended);
+    const bool can_be_asked = view != views_.end() && view->second.seat == Seat::here;
+    if (can_be_asked || !is_drawn_state(row.state)) drop_export(id, at);
+    row.health_known = can_be_asked || exports_.contains(id);
+    row.here = can_be_asked || (info.process != ProcessState::none && info.process != ProcessState::ended);
     row.peers =
         view != views_.end() && view->second.neighbors ? view->second.neighbors->size() : row.digest.neighbors.size();
     if (row.state != known->state) {
@@ -247,6 +256,7 @@ void World::put(const Id& id, NodeRow row, const Moment& at) {
         past_.replaced(id, std::move(before), at.wall);
     }
     ++counters_.changes;
+    health_unknown_ = health_unknown_ - count_health_unknown(known) + count_health_unknown(&row);
     count_mesh(known, &row, at);
     judge(id, &row, at);
     nodes_.change(id, next()) = std::move(row);
@@ -379,6 +389,11 @@ void World::tidy(const Moment& at) {
         const NodeRow* row = nodes_.find(id);
         if (row == nullptr && !views_.contains(id)) unshown.push_back(id);
         if (row != nullptr && row->process == ProcessState::starting) judge(id, row, at);
+        if (const auto exported = exports_.find(id);
+            exported != exports_.end() && exported->second.came + kExportFresh <= at.now) {
+            drop_export(id, at);
+            refresh(id, at);
+        }
         const bool missing = row != nullptr && is_down(*row) && row->supervised && !row->end_was_asked;
         if (row == nullptr || row->state == NodeState::member || row->state == NodeState::suspected || missing)
             continue;

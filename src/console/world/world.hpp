@@ -23,6 +23,7 @@
 //     digest of the same life does not replace that.
 //  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
 //     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
+// 10. The health of a node is known if it can be asked, or for kExportFresh after it exported its issues.
 
 #include <array>
 #include <cstddef>
@@ -64,7 +65,8 @@ public:
     static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // More is an alert.
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
     static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
-    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);  // All of its directory is here; rule 6.
+    static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
+    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);    // All of its directory is here; rule 6.
 
     struct Counters {
         std::uint64_t changes = 0;
@@ -85,6 +87,7 @@ public:
     void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) override;
     void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) override;
     void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) override;
+    void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) override;
     void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) override;
     void on_process(const ProcessFact& process, const Moment& at) override;
     void on_message(MessageSample sample, const Moment& at) override;
@@ -123,6 +126,8 @@ public:
     [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
     // Nodes on this machine that are asked for the first time and have not answered yet.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
+    // Members whose health is not known (rule 10).
+    [[nodiscard]] std::size_t health_unknown() const { return health_unknown_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
@@ -131,6 +136,12 @@ private:
 
     enum class Seat : std::uint8_t { here, elsewhere };
 
+    using Issues = std::set<std::pair<std::string, std::string>>;  // The alerts of a node: kind and subject.
+    struct Export {
+        base::TimePoint came;
+        Issues issues;
+    };
+
     // A directory as one node has it.
     struct View {
         std::string mesh;
@@ -138,7 +149,7 @@ private:
         bool known = false;
         std::map<Id, std::vector<Id>> members;  // With their accusers.
         std::optional<std::map<Id, NeighborFact>> neighbors;
-        std::set<std::pair<std::string, std::string>> issues;  // Its alerts: kind and subject.
+        Issues issues;
     };
     struct Info {
         Word word = Word::none;
@@ -212,7 +223,8 @@ private:
     void end_fault(const Moment& at);
     // world_alerts.cpp
     void judge(const Id& id, const NodeRow* row, const Moment& at);
-    void clear_issues(const View& view);
+    void set_issues(const Id& id, std::span<const IssueFact> issues, Issues& standing, const Moment& at);
+    void drop_export(const Id& id, const Moment& at);
     void set_alert(const std::string& kind, const std::string& subject, Severity severity, const std::string& text,
                    const Moment& at);
     void clear_alert(const std::string& kind, const std::string& subject);
@@ -228,10 +240,12 @@ private:
     ChangeTable<std::string, SourceRow> sources_;
     ChangeTable<std::string, AlertRow> alerts_;
     std::size_t unheard_ = 0;
+    std::size_t health_unknown_ = 0;
     Timeline timeline_;
     Past past_;
     std::map<Id, View> views_;
     std::map<Id, Info> infos_;
+    std::map<Id, Export> exports_;       // Only of members that cannot be asked.
     std::set<std::pair<Id, Id>> named_;  // Who is named as a neighbour, and by whom: Info::said the other way round.
     std::map<LinkId, Flow> flows_;
     std::optional<base::TimePoint> flows_step_;

@@ -93,28 +93,38 @@ void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
         Severity::warning, name + " uses " + mebibytes(load.memory_kib) + " of " + mebibytes(load.memory_budget_kib));
 }
 
-// What it is silent about any more is over.
-void World::on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) {
-    const auto view = views_.find(viewer);
-    if (view == views_.end()) return;
-    const NodeRow* row = nodes_.find(viewer);
-    const std::string name = row != nullptr && !row->digest.name.empty() ? row->digest.name : viewer.short_hex();
-    auto before = std::move(view->second.issues);
-    view->second.issues.clear();
+// Issues that are not listed any more are over.
+void World::set_issues(const Id& id, std::span<const IssueFact> issues, Issues& standing, const Moment& at) {
+    const NodeRow* row = nodes_.find(id);
+    const std::string name = row != nullptr && !row->digest.name.empty() ? row->digest.name : id.short_hex();
+    Issues before = std::exchange(standing, {});
     for (const IssueFact& issue : issues) {
-        const std::string subject = viewer.hex() + (issue.subject.empty() ? "" : " " + issue.subject);
+        const std::string subject = id.hex() + (issue.subject.empty() ? "" : " " + issue.subject);
         set_alert(issue.code, subject, issue.severity, name + ": " + issue.text, at);
-        view->second.issues.emplace(issue.code, subject);
+        standing.emplace(issue.code, subject);
         before.erase({issue.code, subject});
     }
     for (const auto& [kind, subject] : before)
         clear_alert(kind, subject);
 }
 
-// It does not tell any more.
-void World::clear_issues(const View& view) {
-    for (const auto& [kind, subject] : view.issues)
-        clear_alert(kind, subject);
+void World::on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) {
+    if (const auto view = views_.find(viewer); view != views_.end())
+        set_issues(viewer, issues, view->second.issues, at);
+}
+
+void World::on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) {
+    const NodeRow* row = nodes_.find(node);
+    if (row == nullptr || (row->health_known && !exports_.contains(node))) return;  // It can be asked.
+    if (row->state != NodeState::member && row->state != NodeState::suspected) return;
+    Export& exported = exports_[node];
+    exported.came = at.now;
+    set_issues(node, issues, exported.issues, at);
+    refresh(node, at);
+}
+
+void World::drop_export(const Id& id, const Moment& at) {
+    if (auto exported = exports_.extract(id)) set_issues(id, {}, exported.mapped().issues, at);
 }
 
 void World::check_splits(const Moment& at) {

@@ -111,6 +111,8 @@ public:
     virtual void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) = 0;
     // All that is wrong with a viewer.
     virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
+    // The same of any node, from the metrics that it exports. A viewer's own answers count instead.
+    virtual void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) = 0;
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
     virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
     // A message that has its outcome. It counts for a flow, and may become a sample.

@@ -60,7 +60,7 @@ json::object alert_json(const std::string& id, const AlertRow& row) {
     out["text"] = text(row.text);
     out["since_unix_ms"] = row.since_unix_ms;
     out["kind"] = row.kind;
-    const auto node = base::EndpointId::parse(std::string_view(row.subject).substr(0, row.subject.find(' ')));
+    const auto node = node_of(row);
     out["node"] = node ? json::value(node->hex()) : json::value(nullptr);
     out["seen_unix_ms"] = row.seen_unix_ms == 0 ? json::value(nullptr) : json::value(row.seen_unix_ms);
     return out;
@@ -99,7 +99,7 @@ json::array gone(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
 }  // namespace
 
 json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at, json::storage_ptr storage) {
-    constexpr std::size_t kMembers = 24;
+    constexpr std::size_t kMembers = 25;
     const Digest& digest = row.digest;
     json::object out(kMembers, std::move(storage));
     out["id"] = id.hex();
@@ -122,6 +122,7 @@ json::object node_json(const base::EndpointId& id, const NodeRow& row, const Mom
     out["peers"] = row.peers;
     out["suspected_by"] = ids(row.suspected_by);
     out["here"] = row.here;
+    out["health_known"] = row.health_known;
     out["since_unix_ms"] = row.since_unix_ms;
     out["trouble"] = name(trouble_of(row));
     out["supervised"] = row.supervised;

@@ -13,6 +13,8 @@ using Labels = OpenMetrics::Labels;
 constexpr Family kUp{"grapevine_node_up", OpenMetrics::Kind::gauge,
                      "1: the directory of its mesh has it; 0: it died. Absent: it left, or nobody here knows."};
 constexpr Family kAccusers{"grapevine_node_accusers", OpenMetrics::Kind::gauge, "How many suspect it of having died."};
+constexpr Family kHealthKnown{"grapevine_node_health_known", OpenMetrics::Kind::gauge,
+                              "1: its health issues are alerts; 0: the console cannot learn of them."};
 constexpr Family kNeighbors{"grapevine_node_neighbors", OpenMetrics::Kind::gauge, "Its overlay neighbours."};
 constexpr Family kHeard{"grapevine_node_heard_seconds", OpenMetrics::Kind::gauge,
                         "Since its newest word of itself came."};
@@ -48,6 +50,7 @@ void add_node(OpenMetrics& out, const base::EndpointId& id, const NodeRow& node,
     if (runs || node.state == NodeState::dead) out.add(kUp, labels, runs ? 1 : 0);
     if (!runs || digest.sequence == 0) return;  // Its figures are of the past, or there are none.
     out.add(kAccusers, labels, static_cast<double>(node.suspected_by.size()));
+    out.add(kHealthKnown, labels, node.health_known ? 1 : 0);
     out.add(kNeighbors, labels, static_cast<double>(digest.neighbors.size()));
     out.add(kHeard, labels, std::chrono::duration<double>(at.now - digest.heard).count());
     out.add(kStarted, labels, static_cast<double>(digest.started_unix_ms) / 1000.0);
@@ -65,9 +68,11 @@ void add_node(OpenMetrics& out, const base::EndpointId& id, const NodeRow& node,
 void add_world(OpenMetrics& out, const World& world, const Moment& at) {
     out.add(kOverall, {{"overall", std::string(name(verdict_of(world).overall))}}, 1);
     world.alerts().each([&](const std::string&, const AlertRow& alert) {
-        const auto id = base::EndpointId::parse(alert.subject);
+        const auto id = node_of(alert);
         const NodeRow* node = id ? world.nodes().find(*id) : nullptr;
         Labels labels = node != nullptr ? labels_of(*id, node->digest) : Labels{{"subject", alert.subject}};
+        if (const std::size_t space = alert.subject.find(' '); node != nullptr && space != std::string::npos)
+            labels.push_back({"subject", alert.subject.substr(space + 1)});
         labels.insert(labels.begin(), {{"kind", alert.kind}, {"severity", std::string(name(alert.severity))}});
         out.add(kAlert, labels, 1);
     });

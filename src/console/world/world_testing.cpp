@@ -96,6 +96,12 @@ void SimulatedFabric::say(std::uint32_t node, WorldInput& world, const Moment& a
     row.digest.messages_received += rng_.below(40);
     row.digest.heard = at.now;
     world.on_row(viewer_of(node), row, at);
+    world.on_exported_issues(row.id, {}, at);
+}
+
+void SimulatedFabric::export_health(WorldInput& world, const Moment& at) const {
+    for (const DirectoryRow& row : rows_)
+        world.on_exported_issues(row.id, {}, at);
 }
 
 // One of its links goes to somebody else: three nodes say so.

@@ -25,6 +25,8 @@ class SimulatedFabric {
 public:
     SimulatedFabric(std::uint32_t nodes, std::uint32_t meshes);
     void begin(WorldInput& world, const Moment& at);
+    // Each node exports that it is healthy, as a real one does once a minute.
+    void export_health(WorldInput& world, const Moment& at) const;
     void step(WorldInput& world, const Moment& at);
 
 private:

@@ -87,4 +87,9 @@ bool is_down(const NodeRow& node) {
     return node.state == NodeState::dead || (killed && told);
 }
 
+std::optional<base::EndpointId> node_of(const AlertRow& alert) {
+    const auto id = base::EndpointId::parse(std::string_view(alert.subject).substr(0, alert.subject.find(' ')));
+    return id ? std::optional(*id) : std::nullopt;
+}
+
 }  // namespace grapevine::console

@@ -76,6 +76,7 @@ struct NodeRow {
     NodeState state = NodeState::unknown;
     ProcessState process = ProcessState::none;
     bool here = false;
+    bool health_known = false;   // If it had health issues, they would be alerts.
     bool supervised = false;     // The supervisor has it: it can be ended, and started again once it has ended.
     std::string ended;           // How its process ended; empty while it runs, or where nobody knows.
     bool end_was_asked = false;  // By an operator.
@@ -151,6 +152,9 @@ struct AlertRow {
     std::uint64_t seen_unix_ms = 0;  // When an operator said to know of it; 0: nobody did.
     friend bool operator==(const AlertRow&, const AlertRow&) = default;
 };
+
+// The node that an alert is about: its subject begins with the id. A health issue adds its own subject after a space.
+std::optional<base::EndpointId> node_of(const AlertRow& alert);
 
 struct TimelineEvent {
     std::uint64_t seq = 0;

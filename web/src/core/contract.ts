@@ -30,6 +30,7 @@ export interface NodeRow {
   peers: number;
   suspected_by: string[];
   here: boolean;
+  health_known: boolean; // If it had health issues, they would be alerts.
   since_unix_ms: number; // Of the state.
   trouble: Trouble;
   supervised: boolean; // The supervisor has it, and can start it again.

@@ -37,6 +37,7 @@ export function passes(node: NodeRow, filter: NodeFilter): boolean {
 export const STATE_CHOICES = [
   ['trouble', 'not well'],
   ['well', 'member'],
+  ['unasked', 'health unknown'],
   ['suspected', 'suspected'],
   ['dead', 'dead'],
   ['left', 'left'],

@@ -28,6 +28,7 @@ import type {
   World,
 } from '../core/contract';
 import { jaegerBase } from '../core/jaeger';
+import { worstFirst } from '../pages/alertRules';
 import { healthOf, isCalm, typeOrder } from '../topology/looks';
 import { ExperimentLog, type Hurt } from './experiments';
 import { History } from './history';
@@ -47,7 +48,7 @@ export interface Changes {
 
 export interface HeldNode extends NodeRow {
   received: number; // performance.now() when the row came.
-  issue: string | undefined; // The text of an alert about it.
+  issue: string | undefined; // The text of the worst alert about it.
 }
 
 export function linkKey(link: LinkKey): string {
@@ -69,6 +70,7 @@ const NOT_KEPT = {
   peers: NaN,
   suspected_by: [],
   here: false,
+  health_known: true, // The past is shown without health.
   since_unix_ms: NaN,
   supervised: false,
   ended: null,
@@ -335,8 +337,8 @@ export class WorldStore {
 
   private hold(node: HeldNode | undefined): void {
     if (!node) return;
-    const [alert] = this.alertIds.of(node.id);
-    node.issue = alert === undefined ? undefined : this.alerts.get(alert)?.text;
+    const alerts = [...this.alertIds.of(node.id)].flatMap((id) => this.alerts.get(id) ?? []);
+    node.issue = alerts.sort(worstFirst)[0]?.text;
     this.nodes.set(node.id, node);
     if (isCalm(healthOf(node))) this.troubled.delete(node.id);
     else this.troubled.add(node.id);

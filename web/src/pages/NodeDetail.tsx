@@ -81,6 +81,12 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
               Counters, ledger and log are told by a node&apos;s control socket, which only its own machine can ask.
               There: <code>grapevine status --node {row.name}</code>
             </p>
+            {!row.health_known && (
+              <p>
+                Its health is unknown, because it does not export its metrics to this console (
+                <code>OTEL_EXPORTER_OTLP_ENDPOINT</code>).
+              </p>
+            )}
           </section>
         )}
         {detail.data?.ledger && <Ledger ledger={detail.data.ledger} />}

@@ -98,7 +98,9 @@ function Finder({ onClose }: { onClose: () => void }): React.JSX.Element {
             onPointerMove={() => setAt(i)}
           >
             <small>{kind}</small> <span>{name}</span>{' '}
-            {node && live && <StateBadge node={store.nodes.get(node.id) ?? { trouble: 'unknown' }} />}
+            {node && live && (
+              <StateBadge node={store.nodes.get(node.id) ?? { trouble: 'unknown', health_known: false }} />
+            )}
           </li>
         ))}
       </ul>

@@ -25,7 +25,7 @@ export function typeOrder(type: string): number {
 }
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'quiet';
-export type Health = Exclude<Trouble, 'member'> | 'issue' | 'well';
+export type Health = Exclude<Trouble, 'member'> | 'issue' | 'unasked' | 'well';
 
 // Worst first.
 export const HEALTH: Record<Health, { words: string; sign: string; tone: Tone }> = {
@@ -37,16 +37,17 @@ export const HEALTH: Record<Health, { words: string; sign: string; tone: Tone }>
   unknown: { words: 'unknown', sign: '?', tone: 'quiet' },
   ended: { words: 'ended', sign: '⊘', tone: 'quiet' },
   starting: { words: 'starting', sign: '◐', tone: 'quiet' },
+  unasked: { words: 'member, health unknown', sign: '◌', tone: 'quiet' },
   well: { words: 'member', sign: '●', tone: 'ok' },
   left: { words: 'left', sign: '○', tone: 'quiet' },
 };
 export const RANKED = Object.keys(HEALTH) as Health[];
 
-export type Judged = Pick<NodeRow, 'trouble'> & { issue?: string | undefined };
+export type Judged = Pick<NodeRow, 'trouble' | 'health_known'> & { issue?: string | undefined };
 
 // The server's word. One that these pages do not know is unknown, not well.
-export function healthOf({ trouble, issue }: Judged): Health {
-  if (trouble === 'member') return issue === undefined ? 'well' : 'issue';
+export function healthOf({ trouble, issue, health_known: known }: Judged): Health {
+  if (trouble === 'member') return issue !== undefined ? 'issue' : known ? 'well' : 'unasked';
   return RANKED.includes(trouble) ? trouble : 'unknown';
 }
 
@@ -59,8 +60,13 @@ export function problemOf({ name, issue }: { name: string; issue: string | undef
   return issue?.startsWith(name) ? issue.slice(name.length).replace(/^:? /, '') : issue;
 }
 
+// A member of which no problem is known.
+export function isUntroubled(health: Health): boolean {
+  return health === 'well' || health === 'unasked';
+}
+
 export function isCalm(health: Health): boolean {
-  return health === 'well' || health === 'left';
+  return isUntroubled(health) || health === 'left';
 }
 
 // What does not run has no load and no peers, whatever it said last.

@@ -213,6 +213,9 @@ TEST_F(TopModelTest, IsNeverWellWhileSomethingIsNotKnown) {
     observe();
     EXPECT_EQ(model_.picture().verdict().overall, Overall::unknown) << "nothing is known at all";
     begin(2);
+    EXPECT_EQ(model_.picture().verdict().overall, Overall::unknown) << "the second cannot be asked";
+    world_.on_viewer(id_of(2), "m", at_);
+    observe();
     EXPECT_EQ(model_.picture().verdict().overall, Overall::well);
     world_.on_source("supervisor", SourceState::down, "gone", at_);
     observe();
@@ -220,6 +223,7 @@ TEST_F(TopModelTest, IsNeverWellWhileSomethingIsNotKnown) {
     world_.on_source("supervisor", SourceState::up, "there", at_);
     observe();
     EXPECT_EQ(model_.picture().verdict().overall, Overall::well);
+    world_.on_viewer_lost(id_of(2), console::WorldInput::Loss::silent, at_);
     event(MeshEvent::Kind::suspected, 2);
     EXPECT_EQ(model_.picture().verdict().overall, Overall::warning);
     event(MeshEvent::Kind::died, 2);

@@ -6,7 +6,7 @@ import type { HeldNode, WorldStore } from '../../live/store';
 import { actionsFor, Confirm, useActionBar } from '../../pages/Actions';
 import { Meter, StateBadge, TypeMark } from '../../ui/marks';
 import { standingOf } from '../links';
-import { HEALTH, healthOf, problemOf, runs } from '../looks';
+import { HEALTH, healthOf, isUntroubled, problemOf, runs } from '../looks';
 import type { MessageRates } from './messageRates';
 
 const OLD_MS = 60_000; // An idle node that cannot be asked says its load only when that changes.
@@ -45,13 +45,12 @@ export function NodeCard({ node, store, full, title, messages, withMesh }: CardP
             ↯
           </b>
         )}
-        {full ? (
-          <Kill node={node} />
-        ) : health === 'well' ? (
+        {!full && isUntroubled(health) && (
           <span className="meters" title={`CPU ${cpu}, memory ${memory}`}>
             {meters}
           </span>
-        ) : (
+        )}
+        {(full ? health === 'unasked' : health !== 'well') && (
           <b
             className={`ink-${HEALTH[health].tone}`}
             role="img"
@@ -61,6 +60,7 @@ export function NodeCard({ node, store, full, title, messages, withMesh }: CardP
             {HEALTH[health].sign}
           </b>
         )}
+        {full && <Kill node={node} />}
       </div>
       {full && measured && (
         <div className="card-load" title={`As it said ${age(store.ageOf(node))} ago; m is a thousandth of a core`}>
@@ -68,7 +68,7 @@ export function NodeCard({ node, store, full, title, messages, withMesh }: CardP
           <span>Mem</span> {meters[1]} <span>{memory}</span>
         </div>
       )}
-      {full && (health !== 'well' || !measured) ? (
+      {full && (!isUntroubled(health) || !measured) ? (
         <div className="card-foot" title={node.issue}>
           <StateBadge node={node} />
           <p className={measured ? 'card-story short' : 'card-story'}>{problemOf(node)}</p>

@@ -20,7 +20,10 @@ export function Counts({
       )}
       {RANKED.filter((health) => counts.has(health)).map((health) => {
         const { sign, tone, words } = HEALTH[health];
-        const said = { well: 'well', issue: 'with a problem', over: 'over budget' }[health as string] ?? words;
+        const said =
+          { well: 'well', unasked: 'of unknown health', issue: 'with a problem', over: 'over budget' }[
+            health as string
+          ] ?? words;
         return (
           <span key={health} title={`${counts.get(health)} ${said}`}>
             <span className={`ink-${tone}`} aria-hidden="true">

@@ -8,7 +8,7 @@ import { perSecond } from '../../core/format';
 import { navigate } from '../../core/route';
 import { Link } from '../../ui/Link';
 import { ARROWS, nextInDirection } from '../arrows';
-import { HEALTH } from '../looks';
+import { HEALTH, isCalm } from '../looks';
 import { Tip, type Pointed } from '../Tip';
 import type { ViewProps } from '../view';
 import { censusOf, totalsOf, worstMeshFirst, type Census } from './census';
@@ -95,7 +95,7 @@ export function heatPaths(cells: Census['cells'], columns: number): Map<string, 
   const paths = new Map<string, string>();
   cells.forEach(({ health, dimmed }, i) => {
     const look = dimmed ? 'dimmed' : health === 'left' ? 'dimmed' : HEALTH[health].tone;
-    const inset = look === 'ok' || look === 'dimmed' ? 2 : look === 'bad' ? 0 : 1;
+    const inset = isCalm(health) || dimmed ? 2 : look === 'bad' ? 0 : 1;
     const side = 12 - 2 * inset;
     const cell = `M${(i % columns) * 12 + inset} ${Math.floor(i / columns) * 12 + inset}h${side}v${side}h-${side}z`;
     paths.set(look, (paths.get(look) ?? '') + cell);
@@ -125,7 +125,7 @@ const Tile = memo(function Tile({ census, meshHref, onPoint }: TileProps): React
       ? 'bad'
       : doubted
         ? 'warn'
-        : state === 'whole' && !counts.has('unknown')
+        : state === 'whole' && !counts.has('unknown') && !counts.has('unasked')
           ? 'ok'
           : 'quiet';
   return (

@@ -56,7 +56,7 @@ export function totalsOf(all: Iterable<Totals>): Totals {
   return out;
 }
 
-const TROUBLES = RANKED.slice(0, RANKED.indexOf('well'));
+const TROUBLES = RANKED.slice(0, RANKED.indexOf('unasked'));
 
 // A mesh that is split or not known first; then who has more dead, then more suspected, and so on.
 export function worstMeshFirst(a: Census, b: Census): number {
