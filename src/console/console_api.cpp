@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <boost/json/serialize.hpp>
+
 namespace grapevine::console {
 namespace {
 
@@ -9,6 +11,12 @@ namespace json = boost::json;
 
 // 2^53, beyond which JSON's numbers are not exact.
 constexpr std::uint64_t kNumberMax = 1ULL << 53U;
+// A node answers within 8 s: the lookup in another mesh, and the ping.
+constexpr base::Duration kPingDeadline = std::chrono::seconds(10);
+
+std::string request_about(std::string_view op, const std::string& name) {
+    return json::serialize(json::object{{"op", op}, {"name", name}});
+}
 
 }  // namespace
 
@@ -23,6 +31,7 @@ std::vector<HttpRoute> ConsoleApi::routes() {
         {"GET", "/api/messages", [this](Request request) { return messages(request); }},
         {"GET", "/api/history", [this](Request) { return json_response(history_json(parts_.world)); }},
         {"GET", "/api/nodes/*", [this](Request request) { return node(request); }},
+        {"GET", "/api/pair", [this](Request request) { return pair(request); }},
         {"GET", "/api/experiments", [this](Request) { return experiments(); }},
         {"GET", "/api/openapi.json",
          [](Request) { return HttpResponse{200, "application/json", std::string(openapi_text())}; }},
@@ -175,16 +184,17 @@ HttpResponse ConsoleApi::node_row(const base::EndpointId& id, const HttpRequest&
         questions.push_back({"ledger", R"({"op":"ledger"})", *own});
     }
     if (const auto witness = by ? parts_.data_dir(*by) : witness_of(id, *row))
-        questions.push_back({"why", R"({"op":"why","name":")" + id.hex() + R"("})", *witness});
+        questions.push_back({"why", request_about("why", id.hex()), *witness});
     if (questions.empty()) return json_response(out);
     HttpResponse response;
     response.later = [this, questions = std::move(questions), row = std::move(out)](HttpExchange exchange) {
-        const auto asked = parts_.asker.ask(questions, [this, exchange, row](const json::object& answers) {
-            json::object body = row;
-            for (const auto& member : answers)
-                body[member.key()] = member.value();
-            parts_.reply(exchange, json_response(body));
-        });
+        const auto asked =
+            parts_.asker.ask(questions, [this, exchange, row](const json::object& answers, const json::object&) {
+                json::object body = row;
+                for (const auto& member : answers)
+                    body[member.key()] = member.value();
+                parts_.reply(exchange, json_response(body));
+            });
         if (!asked) parts_.reply(exchange, error_response(asked.error()));
     };
     return response;
@@ -202,6 +212,51 @@ HttpResponse ConsoleApi::node_log(const base::EndpointId& id, const HttpRequest&
         });
     };
     return response;
+}
+
+// Only `from` is asked: what a third node says of `to` tells nothing about the path between the two.
+HttpResponse ConsoleApi::pair(const HttpRequest& request) {
+    const auto from = base::EndpointId::parse(request.parameter("from"));
+    const auto to = base::EndpointId::parse(request.parameter("to"));
+    if (!from || !to) return http_error(400, (from ? to : from).error().message, from ? "to" : "from");
+    const NodeRow* asker = parts_.world.nodes().find(*from);
+    const NodeRow* target = parts_.world.nodes().find(*to);
+    if (asker == nullptr || target == nullptr)
+        return http_error(404, "this node is not known here", asker != nullptr ? "to" : "from");
+    const auto data_dir = parts_.data_dir(*from);
+    if (!data_dir)
+        return http_error(404, asker->digest.name + " cannot be asked: it has no control socket on this machine",
+                          "from");
+    const std::string& name = target->digest.name;
+    const NodeAsker::Question ping{"ping", request_about("ping", name), *data_dir, kPingDeadline};
+    const NodeAsker::Question why{"why", request_about("why", name), *data_dir};
+    HttpResponse response;
+    response.later = [this, ping, why](HttpExchange exchange) {
+        const auto pinged = [this, exchange, why](const json::object& answers, const json::object& errors) {
+            json::object body = answers;
+            body["ping_error"] = errors.empty() ? nullptr : errors.at("ping");
+            explain_ping(exchange, why, std::move(body));
+        };
+        if (const auto asked = parts_.asker.ask({ping}, pinged); !asked)
+            parts_.reply(exchange, error_response(asked.error()));
+    };
+    return response;
+}
+
+// After the ping, so that `why` has what the node tried for it.
+void ConsoleApi::explain_ping(HttpExchange exchange, const NodeAsker::Question& why, json::object body) {
+    const auto explained = [this, exchange, body = std::move(body)](const json::object& answers,
+                                                                    const json::object& errors) {
+        if (!errors.empty()) {
+            const std::string error(errors.at("why").as_string());
+            return parts_.reply(exchange, http_error(503, "the first node cannot be asked: " + error, "from"));
+        }
+        json::object all = body;
+        all["why"] = answers.at("why");
+        parts_.reply(exchange, json_response(all));
+    };
+    if (const auto asked = parts_.asker.ask({why}, explained); !asked)
+        parts_.reply(exchange, error_response(asked.error()));
 }
 
 HttpResponse ConsoleApi::experiments() {

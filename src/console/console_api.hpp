@@ -61,6 +61,8 @@ private:
     HttpResponse node_row(const base::EndpointId& id, const HttpRequest& request);
     [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
     HttpResponse node_log(const base::EndpointId& id, const HttpRequest& request);
+    HttpResponse pair(const HttpRequest& request);
+    void explain_ping(HttpExchange exchange, const NodeAsker::Question& why, boost::json::object body);
     HttpResponse experiments();
     HttpResponse ready();
 

@@ -2,19 +2,11 @@
 
 #include <utility>
 
+#include "base/utf8.hpp"
 #include "io/control/control.hpp"
 #include "io/control/control_request.hpp"
 
 namespace grapevine::console {
-namespace {
-
-// The answer without its `ok`; null if it is an error.
-boost::json::value answer_of(const base::Result<std::string>& line) {
-    auto answer = line ? io::decode_control_answer("node", *line) : tl::unexpected(line.error());
-    return answer ? boost::json::value(std::move(*answer)) : nullptr;
-}
-
-}  // namespace
 
 base::Status NodeAsker::ask(const std::vector<Question>& questions, Done done) {
     if (jobs_.size() >= kAsksMax || questions.size() > kQuestionsMax)
@@ -24,31 +16,30 @@ base::Status NodeAsker::ask(const std::vector<Question>& questions, Done done) {
     job.done = std::move(done);
     job.open = questions.size();
     for (const Question& question : questions) {
-        job.answers[question.member] = nullptr;
+        const auto finish = [this, id, member = question.member](const base::Result<std::string>& line) {
+            finish_one(id, member, line);
+        };
         auto client = io::ControlClient::connect(question.data_dir, io::ControlAsk::kSendDeadline);
         auto ask =
-            client ? io::ControlAsk::start(runtime_, std::move(*client), question.request, kDeadline,
-                                           [this, id, member = question.member](const base::Result<std::string>& line) {
-                                               jobs_.at(id).answers[member] = answer_of(line);
-                                               finish_one(id);
-                                           })
+            client ? io::ControlAsk::start(runtime_, std::move(*client), question.request, question.deadline, finish)
                    : base::Result<std::unique_ptr<io::ControlAsk>>(tl::unexpected(client.error()));
         if (ask)
             job.asks.push_back(std::move(*ask));
         else
-            runtime_.post([this, id] { finish_one(id); });
+            runtime_.post([finish, error = ask.error()] { finish(tl::unexpected(error)); });
     }
     return {};
 }
 
 // An ask may be destroyed by its own answer.
-void NodeAsker::finish_one(std::uint64_t id) {
+void NodeAsker::finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line) {
     Job& job = jobs_.at(id);
+    auto answer = line ? io::decode_control_answer("node", *line) : tl::unexpected(line.error());
+    job.answers[member] = answer ? boost::json::value(std::move(*answer)) : nullptr;
+    if (!answer) job.errors[member] = base::repaired_utf8(answer.error().message);
     if (--job.open > 0) return;
-    const Done done = std::move(job.done);
-    boost::json::object answers = std::move(job.answers);
-    jobs_.erase(id);
-    done(std::move(answers));
+    const Job finished = std::move(jobs_.extract(id).mapped());
+    finished.done(finished.answers, finished.errors);
 }
 
 }  // namespace grapevine::console

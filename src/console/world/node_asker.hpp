@@ -1,8 +1,8 @@
 #pragma once
 
 // Several questions to control sockets of nodes that run here, answered together: a node's page asks the node for its
-// `status`, `ledger` and `network`, and another one `why` it is as it is. What is not answered within kDeadline is
-// null.
+// `status`, `ledger` and `network`, and another one `why` it is as it is. What is not answered in time, or
+// with an error, is null.
 //
 // At most kAsksMax such lists at a time, kQuestionsMax things each; beyond, the answer is busy.
 
@@ -34,8 +34,10 @@ public:
         std::string member;   // Of the answer.
         std::string request;  // The line.
         std::filesystem::path data_dir;
+        base::Duration deadline = kDeadline;
     };
-    using Done = std::function<void(boost::json::object answers)>;
+    // `errors` says of each answer that is null why it is.
+    using Done = std::function<void(const boost::json::object& answers, const boost::json::object& errors)>;
 
     explicit NodeAsker(io::Runtime& runtime) : runtime_(runtime) {}
     NodeAsker(const NodeAsker&) = delete;
@@ -47,11 +49,11 @@ public:
 private:
     struct Job {
         std::size_t open = 0;
-        boost::json::object answers;
+        boost::json::object answers, errors;
         std::vector<std::unique_ptr<io::ControlAsk>> asks;
         Done done;
     };
-    void finish_one(std::uint64_t job);
+    void finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line);
 
     io::Runtime& runtime_;
     io::ConnectionRoom room_{kAsksMax * kQuestionsMax};

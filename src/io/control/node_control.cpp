@@ -15,8 +15,15 @@
 #include "io/control/network_view.hpp"
 #include "io/control/node_views.hpp"
 #include "io/control/why_view.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::io {
+
+namespace {
+
+constexpr base::Duration kPingLookupMax = std::chrono::seconds(3);
+
+}  // namespace
 
 base::Result<std::unique_ptr<NodeControl>> NodeControl::start(Host& host, NodeRecord record, LoadRunner& loads,
                                                               std::function<void()> stop) {
@@ -76,17 +83,34 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                request);
 }
 
+// A node of another mesh is looked up first.
 void NodeControl::ping(ClientId client, const std::string& name) {
     const auto peer = host_.stack().node().resolve(name);
-    if (!peer) {
-        base::Error error = peer.error();
-        if (const std::string why = why_not_reached(host_, name); !why.empty()) error.message += "; " + why;
-        server_->answer(client, encode_control_error(error));
-        return;
+    if (peer) return ping(client, name, *peer);
+    if (const auto parts = wire::split_name(name); parts && parts->mesh != record_.mesh && !parts->digits.empty()) {
+        const fabric::QuestionId question = host_.stack().ask(name, host_.now() + kPingLookupMax, host_.now());
+        questions_.emplace(question, PendingAnswer{client, name, host_.now(), true});
+        return host_.touch();
     }
-    const stack::RequestId request = host_.stack().ping(*peer, host_.now());
-    pings_.emplace(request, PendingPing{client, base::printable(name)});
+    base::Error error = peer.error();
+    if (const std::string why = why_not_reached(host_, name); !why.empty()) error.message += "; " + why;
+    server_->answer(client, encode_control_error(error));
+}
+
+void NodeControl::ping(ClientId client, const std::string& name, const base::EndpointId& peer) {
+    pings_.emplace(host_.stack().ping(peer, host_.now()), PendingPing{client, base::printable(name)});
     host_.touch();
+}
+
+void NodeControl::ping_found(ClientId client, const std::string& name, const fabric::Outcome& outcome) {
+    if (outcome.verdict == fabric::Verdict::found && !outcome.candidates.empty())
+        return ping(client, name, outcome.candidates.front().id);
+    const bool is_absent =
+        outcome.verdict == fabric::Verdict::no_such_node || outcome.verdict == fabric::Verdict::unknown_mesh;
+    const std::string why = "node '" + name + "': the lookup in its mesh failed: " +
+                            (outcome.text.empty() ? std::string(fabric::name(outcome.verdict)) : outcome.text);
+    server_->answer(client,
+                    encode_control_error({is_absent ? base::ErrorCode::not_found : base::ErrorCode::failed, why}));
 }
 
 void NodeControl::finish_ping(const stack::PingDone& done) {
@@ -211,9 +235,10 @@ void NodeControl::resolve(ClientId client, const ResolveRequest& wanted) {
 void NodeControl::finish_resolution(const fabric::Done& done) {
     const auto it = questions_.find(done.question);
     if (it == questions_.end()) return;
-    server_->answer(it->second.client,
-                    encode_resolution(host_, done.outcome, it->second.name, host_.now() - it->second.asked));
+    const PendingAnswer asked = std::move(it->second);
     questions_.erase(it);
+    if (asked.is_for_ping) return ping_found(asked.client, asked.name, done.outcome);
+    server_->answer(asked.client, encode_resolution(host_, done.outcome, asked.name, host_.now() - asked.asked));
 }
 
 void NodeControl::on_health(const telemetry::HealthNews& news) {

@@ -57,6 +57,8 @@ public:
 private:
     NodeControl(Host& host, NodeRecord record, LoadRunner& loads, std::function<void()> stop);
     void ping(ClientId client, const std::string& name);
+    void ping(ClientId client, const std::string& name, const base::EndpointId& peer);
+    void ping_found(ClientId client, const std::string& name, const fabric::Outcome& outcome);
     void finish_ping(const stack::PingDone& done);
     void deliver(ClientId client, delivery::Submission submission);
     void publish(ClientId client, const PublishRequest& wanted);
@@ -88,6 +90,7 @@ private:
         ClientId client;
         std::string name;
         base::TimePoint asked;
+        bool is_for_ping = false;  // Of a lookup.
     };
     std::map<delivery::MessageSequence, PendingAnswer> deliveries_;  // Likewise.
     std::map<fabric::QuestionId, PendingAnswer> questions_;          // Likewise.

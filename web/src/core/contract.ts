@@ -272,6 +272,13 @@ export interface Why {
   addresses?: WhyAddress[];
 }
 
+// What the first of two nodes says after it has pinged the second.
+export interface Pair {
+  ping: { rtt_us: number } | null;
+  ping_error: string | null;
+  why: Why;
+}
+
 // What the network around a node allows.
 export interface Network {
   nat?: string;

@@ -86,6 +86,9 @@ function Ends({ a, b, store }: { a: string; b: string; store: WorldStore }): Rea
               ['Fault', store.hurtNodes.get(id)],
             ]}
           />
+          <Link to={href('paths', '', { from: store.nameOf(id), to: store.nameOf(id === a ? b : a) })}>
+            Ping the other end from here
+          </Link>
         </div>
       ))}
     </>

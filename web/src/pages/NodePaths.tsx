@@ -36,6 +36,7 @@ export function Paths({ why }: { why: Why }): React.JSX.Element {
       <h2>
         Paths <small>as {why.by ?? 'another node'} sees them</small>
       </h2>
+      {!why.paths?.length && !why.addresses?.length && !why.connections?.length && <p>It knows no address of it.</p>}
       {why.paths && why.paths.length > 0 && (
         <PlainTable
           label="Table of ways"

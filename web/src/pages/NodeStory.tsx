@@ -3,14 +3,15 @@
 import { useMemo } from 'react';
 import type { Why } from '../core/contract';
 import { age, duration } from '../core/format';
+import { href } from '../core/route';
 import type { HeldNode, WorldStore } from '../live/store';
 import { Chart } from '../ui/Chart';
+import { Link } from '../ui/Link';
 import type { ChartData } from './chartData';
 
 const EVENTS_SHOWN = 12;
 
 export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; loading: boolean }): React.JSX.Element {
-  const events = [...(why?.events ?? [])].reverse();
   return (
     <section className="whole">
       <h2>What happened {why?.by && <small>as {why.by} tells it</small>}</h2>
@@ -20,7 +21,17 @@ export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; l
         </p>
       )}
       {row.ended !== null && <p className="said">Its process ended: {row.ended}.</p>}
-      {why?.verdict && <p className="said">{why.verdict}.</p>}
+      {why?.verdict && (
+        <p className="said">
+          {why.by} says: {why.verdict}.
+        </p>
+      )}
+      {why && (
+        <p className="note">
+          This says nothing about the path from any other node.{' '}
+          <Link to={href('paths', '', { to: row.name })}>Ping it from a node of your choice</Link>
+        </p>
+      )}
       {row.state === 'suspected' && why?.by && (
         <p className="note">Each node judges for itself: one may have declared it dead while others only suspect it.</p>
       )}
@@ -31,26 +42,32 @@ export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; l
             : 'No other node of its mesh runs on this machine, so that nobody here can be asked about it.'}
         </p>
       )}
-      {events.length > 0 && (
-        <ol className="story">
-          {events.slice(0, EVENTS_SHOWN).map((event, i) => (
-            <li key={i}>
-              <span className="since">{age(event.ago_ms)} ago</span>
-              <span className="said">
-                {event.text}
-                {event.who.length > 0 && <small> by {event.who.join(', ')}</small>}
-                {(event.times ?? 1) > 1 && (
-                  <small>
-                    {' '}
-                    {event.times} times in {duration((event.first_ago_ms ?? event.ago_ms) - event.ago_ms)}
-                  </small>
-                )}
-              </span>
-            </li>
-          ))}
-        </ol>
-      )}
+      {why && <Events why={why} />}
     </section>
+  );
+}
+
+export function Events({ why }: { why: Why }): React.JSX.Element | null {
+  const events = [...(why.events ?? [])].reverse();
+  if (events.length === 0) return null;
+  return (
+    <ol className="story">
+      {events.slice(0, EVENTS_SHOWN).map((event, i) => (
+        <li key={i}>
+          <span className="since">{age(event.ago_ms)} ago</span>
+          <span className="said">
+            {event.text}
+            {event.who.length > 0 && <small> by {event.who.join(', ')}</small>}
+            {(event.times ?? 1) > 1 && (
+              <small>
+                {' '}
+                {event.times} times in {duration((event.first_ago_ms ?? event.ago_ms) - event.ago_ms)}
+              </small>
+            )}
+          </span>
+        </li>
+      ))}
+    </ol>
   );
 }
 

@@ -15,6 +15,7 @@ import { useEscape } from '../ui/keys';
 import { Badge, PathName } from '../ui/marks';
 import { Table, type Column } from '../ui/Table';
 import { LinkPanel } from './LinkPanel';
+import { Pair } from './Pair';
 import { meshesOf } from './Topology';
 
 const FAR_US = 100_000;
@@ -141,6 +142,7 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
           />
         </div>
       </div>
+      <Pair query={query} />
       {lacking && <Problem error={lacking} />}
       {taking('unknown') > 0 && (
         <p className="note">
