@@ -76,7 +76,7 @@ def a_fault_is_done_and_told(home):
         begun = lab.begin(kind="chaos-run", fault=f"kill-node {victim}")["run"]
         assert begun["state"] == "running" and victim in begun["command"], begun
         run = lab.last()
-        assert run["outcome"] == "passed", run
+        assert run["outcome"] == "passed" and len(lab.runs()) == 1, run
         events = lab.events(run)
         assert events[:2] == ["begun", "applied"] and events[-4:] == ["reverted", "healed", "judged", "ended"], events
         assert events.count("noticed") >= 3, "all others of the mesh"
@@ -84,6 +84,20 @@ def a_fault_is_done_and_told(home):
         assert [event["text"] for event in told] == [f"kill-node {victim}"], told
         assert lab.console.nodes()[told[0]["node"]]["name"] == victim
         assert len(lab.console.get("/api/timeline?kind=fault_over")["events"]) == 1
+
+
+def runs_from_a_terminal_are_told_too(home):
+    with Lab(home, "--allow-faults") as lab:
+        victim = lab.node("broker")
+        assert cli.run(home, "chaos", "run", "restart-node", victim, "--seed", "7", seconds=90)[0] == 0
+        run, = lab.runs()
+        assert (run["command"], run["outcome"]) == (f"grapevine chaos run restart-node {victim} --seed 7", "passed"), run
+        assert lab.events(run).count("noticed") >= 3, run
+        with cli.Program(home, "test", "run", "--all") as tests:
+            cli.wait_until(lambda: len(lab.runs()) == 2, 30, "the tests are told")
+            assert "Ctrl-C" in lab.console.post("/api/experiments/stop", {}, 400)["error"]["message"]
+            tests.proc.kill()
+        assert [lab.last()[member] for member in ("kind", "outcome")] == ["test", "broken"]
 
 
 def what_cannot_be_done_is_refused_in_one_line(home):
@@ -133,5 +147,5 @@ def who_dies_leaves_no_fault_behind(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([a_fault_is_done_and_told, what_cannot_be_done_is_refused_in_one_line,
+    sys.exit(cli.main([a_fault_is_done_and_told, runs_from_a_terminal_are_told_too, what_cannot_be_done_is_refused_in_one_line,
                        nodes_that_do_not_allow_faults_say_how_they_would, who_dies_leaves_no_fault_behind]))

@@ -403,6 +403,7 @@ export interface ExperimentRun {
   kind: ExperimentKind;
   command: string;
   state: 'running' | 'stopping' | 'ended';
+  reported?: boolean; // It was started in a terminal, and can only be stopped there.
   started_unix_ms: number;
   ended_unix_ms: number | null;
   outcome: string | null;

@@ -263,7 +263,7 @@ export class WorldStore {
     for (const key of this.hurtLinks.keys()) this.pending.links.add(key);
     this.hurtNodes.clear();
     this.hurtLinks.clear();
-    // Of a fault that the supervisor did not begin, as one of `grapevine chaos`, only the node itself tells.
+    // Of a fault that was injected without `grapevine chaos` or a supervisor, only the node itself tells.
     for (const { kind, node, text } of this.alerts.values())
       if (kind === INJECTED && node) this.hurtNodes.set(node, text);
     for (const [name, fault] of hurt.nodes) this.hurtNodes.set(this.idOf(name), fault);

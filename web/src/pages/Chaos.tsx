@@ -277,6 +277,7 @@ export function StopButton({ run }: { run: HeldRun }): React.JSX.Element {
   const why = useActionBar(null);
   const { busy, error, send } = useWish();
   const ending = busy || run.state === 'stopping';
+  if (run.reported) return <small>Started in a terminal; Ctrl-C there stops it.</small>;
   return (
     <>
       <button

@@ -11,6 +11,7 @@
 
 #include "apps/grapevine/battery/battery.hpp"
 #include "apps/grapevine/chaos/arena.hpp"
+#include "apps/grapevine/chaos/run_events.hpp"
 #include "apps/grapevine/command.hpp"
 #include "apps/grapevine/mesh/mesh_options.hpp"
 #include "apps/grapevine/shared/figures.hpp"
@@ -99,7 +100,13 @@ std::string line_of(const TestResult& result) {
 // Says what happens, in the way that was asked for.
 class Reporter {
 public:
-    Reporter(Output output, std::uint64_t seed) : output_(output), seed_(seed), began_unix_ms_(wall_now().unix_ms) {}
+    Reporter(const cli::Parsed& parsed, std::uint64_t seed)
+        : events_(parsed, ExperimentKind::test),
+          output_(parsed.has("--events") ? Output::events
+                  : parsed.has("--json") ? Output::json
+                                         : Output::text),
+          seed_(seed),
+          began_unix_ms_(wall_now().unix_ms) {}
 
     void begin() { tell("begun", {{"command", "test"}, {"seed", seed_}}); }
     void begin(const TestSpec& test, Ground::State state) {
@@ -128,12 +135,7 @@ public:
 
 private:
     void say(const std::string& text) { is_lost_ = is_lost_ || print(text) != 0; }
-    void tell(std::string_view event, object members) {
-        if (output_ != Output::events) return;
-        object line{{"event", event}, {"at", wall_now().unix_ms}};
-        line.insert(members.begin(), members.end());
-        say(cli::json_line(line));
-    }
+    void tell(std::string_view event, const object& members) { is_lost_ = !events_.tell(event, members) || is_lost_; }
     std::string report(object totals) {
         object all{{"build", GRAPEVINE_VERSION},
                    {"seed", seed_},
@@ -144,6 +146,7 @@ private:
         return cli::json_line(all);
     }
 
+    RunEvents events_;
     Output output_;
     std::uint64_t seed_;
     std::uint64_t began_unix_ms_;
@@ -198,10 +201,7 @@ int run_test_run(const cli::Parsed& parsed) {
     if (!arena) return fail_query(arena.error());
     end_on_signals();
     Ground ground(parsed, *arena->cluster, *seed);
-    Reporter reporter(parsed.has("--events") ? Output::events
-                      : parsed.has("--json") ? Output::json
-                                             : Output::text,
-                      *seed);
+    Reporter reporter(parsed, *seed);
     reporter.begin();
     run_tests(*runs, ground, reporter);
     return reporter.end();

@@ -134,7 +134,7 @@ int code_of(chaos::Verdict verdict) {
 chaos::TrialOptions trial_options(const cli::Parsed& parsed, EventLines& events) {
     chaos::TrialOptions options;
     if (parsed.has("--control")) options.deed = chaos::Deed::nothing;
-    if (parsed.has("--events")) options.observer = &events;
+    options.observer = &events;
     options.is_cancelled = [] { return interrupted != 0; };
     return options;
 }
@@ -156,15 +156,13 @@ int run_trial_command(const cli::Parsed& parsed) {
         *fault = chaos::Plan(options, cluster.nodes(), cluster.relays()).complete(*fault);
     }
     end_on_signals();
-    EventLines events;
+    EventLines events(parsed, ExperimentKind::chaos_run);
     chaos::TrialOptions options = trial_options(parsed, events);
-    if (parsed.has("--events")) events.begun("run", *seed);
+    events.begun("run", *seed);
     const chaos::TrialResult result = chaos::run_trial(cluster, std::span(&*fault, 1), options);
-    if (parsed.has("--events")) {
-        events.judged(std::span(&*fault, 1), result);
-        events.ended();
-        return code_of(result.verdict);
-    }
+    events.judged(std::span(&*fault, 1), result);
+    events.ended();
+    if (parsed.has("--events")) return code_of(result.verdict);
     const std::string text = parsed.has("--json") ? boost::json::serialize(trial_object(*fault, result)) + "\n"
                                                   : trial_text(*fault, result, options.deed);
     if (print(text) != 0) return cli::exit_code(cli::Exit::failed);
@@ -233,9 +231,8 @@ int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const s
     const std::string summary = std::to_string(passed) + " passed, " + std::to_string(failed) + " failed, " +
                                 std::to_string(skipped) + " skipped in " + duration_text(report.lasted) +
                                 (report.is_interrupted ? ", interrupted\n" : "\n") + (load ? load_text(*load) : "");
-    if (parsed.has("--events"))
-        events.ended(load ? object{{"load", load_value(*load)}} : object{});
-    else if (print(parsed.has("--json") ? json : summary) != 0)
+    events.ended(load ? object{{"load", load_value(*load)}} : object{});
+    if (!parsed.has("--events") && print(parsed.has("--json") ? json : summary) != 0)
         return cli::exit_code(cli::Exit::failed);
     if (!written) return cli::fail_with(written.error());
     if (failed > 0 || (load && load->lost > 0)) return cli::exit_code(cli::Exit::failed);
@@ -291,16 +288,15 @@ int run_soak_command(const cli::Parsed& parsed, std::string_view command, const 
     end_on_signals();
     std::optional<SideLoad> load;
     if (rate) load.emplace(senders_of(*arena->cluster), *rate);
-    EventLines events;
+    EventLines events(parsed, ExperimentKind::chaos_soak);
     chaos::SoakOptions options;
     options.trial = trial_options(parsed, events);
     options.is_cancelled = options.trial.is_cancelled;
-    if (parsed.has("--events")) {
-        options.on_step = [&](const chaos::StepResult& step) { events.judged(step.step.faults, step.result); };
-        events.begun(command, plan.seed);
-    } else if (!parsed.has("--json")) {
-        options.on_step = show_step;
-    }
+    options.on_step = [&](const chaos::StepResult& step) {
+        events.judged(step.step.faults, step.result);
+        if (!parsed.has("--events") && !parsed.has("--json")) show_step(step);
+    };
+    events.begun(command, plan.seed);
     chaos::SoakReport report = run(*arena->cluster, options);
     report.build = GRAPEVINE_VERSION;
     return end_soak(parsed, report, load ? std::optional(load->stop()) : std::nullopt, events);

@@ -1,11 +1,7 @@
 #include "apps/grapevine/chaos/event_lines.hpp"
 
-#include <chrono>
-#include <utility>
-
 #include <boost/json/array.hpp>
 
-#include "apps/grapevine/command.hpp"
 #include "base/units.hpp"
 #include "grapevine/node_main_json.hpp"
 
@@ -14,11 +10,6 @@ namespace {
 
 using boost::json::array;
 using boost::json::object;
-
-std::int64_t now_unix_ms() {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-        .count();
-}
 
 array fault_texts(std::span<const chaos::Fault> faults) {
     array out;
@@ -38,16 +29,13 @@ array targets_of(std::span<const chaos::Fault> faults) {
 }  // namespace
 
 // A reader that is gone does not end a trial: its faults have to be reverted all the same.
-void EventLines::write(std::string_view event, object more) {
-    object line{{"event", event}, {"at", now_unix_ms()}};
-    for (auto& member : more)
-        line[member.key()] = std::move(member.value());
-    (void)print(cli::json_line(line));
+void EventLines::write(std::string_view event, const object& more) {
+    (void)events_.tell(event, more);
 }
 
 void EventLines::write_step(std::string_view event, object more) {
     more["step"] = step_;
-    write(event, std::move(more));
+    write(event, more);
 }
 
 void EventLines::begun(std::string_view command, std::uint64_t seed) {
@@ -88,7 +76,7 @@ void EventLines::ended(object more) {
     more["passed"] = passed_;
     more["failed"] = failed_;
     more["skipped"] = skipped_;
-    write("ended", std::move(more));
+    write("ended", more);
 }
 
 }  // namespace grapevine::apps

@@ -1,7 +1,6 @@
 #pragma once
 
-// What happens to a cluster that is hurt, as it happens: one JSON object a line on stdout, for whoever started the
-// command (--events; docs/chaos.md lists the events). Each is written at once, so a reader is never behind.
+// Makes the events of a trial or a soak, and hands each to RunEvents at once.
 
 #include <cstdint>
 #include <span>
@@ -9,6 +8,7 @@
 
 #include <boost/json/object.hpp>
 
+#include "apps/grapevine/chaos/run_events.hpp"
 #include "chaos/soak.hpp"
 #include "chaos/trial.hpp"
 
@@ -16,6 +16,8 @@ namespace grapevine::apps {
 
 class EventLines final : public chaos::TrialObserver {
 public:
+    EventLines(const cli::Parsed& parsed, ExperimentKind kind) : events_(parsed, kind) {}
+
     void begun(std::string_view command, std::uint64_t seed);
     void on_applied(std::span<const chaos::Fault> faults, chaos::Deed deed) override;
     void on_noticed(const chaos::Notice& notice) override;
@@ -27,9 +29,10 @@ public:
     void ended(boost::json::object more = {});
 
 private:
-    void write(std::string_view event, boost::json::object more);
+    void write(std::string_view event, const boost::json::object& more);
     void write_step(std::string_view event, boost::json::object more);
 
+    RunEvents events_;
     std::uint64_t step_ = 1;
     std::uint64_t passed_ = 0, failed_ = 0, skipped_ = 0;
 };

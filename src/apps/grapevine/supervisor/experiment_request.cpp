@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <optional>
 
 #include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
 
 #include "apps/grapevine/shared/text.hpp"
 #include "base/durations.hpp"
@@ -32,6 +34,13 @@ std::vector<std::string> wished_names(io::RequestReader& in, std::string_view me
         out.push_back(in.take("", wire::parse_name(member, text)));
     }
     return out;
+}
+
+std::optional<ExperimentKind> decode_kind(io::RequestReader& in) {
+    const auto found = std::find(kExperimentKinds.begin(), kExperimentKinds.end(), in.text("kind", 32));
+    if (found != kExperimentKinds.end()) return static_cast<ExperimentKind>(found - kExperimentKinds.begin());
+    in.refuse("request: 'kind' must be chaos-run, chaos-soak or test");
+    return std::nullopt;
 }
 
 bool is_plain(std::string_view word) {
@@ -75,13 +84,9 @@ std::string_view name(ExperimentKind kind) {
 }
 
 ExperimentRequest decode_experiment(io::RequestReader& in) {
-    const std::string kind = in.text("kind", 32);
-    const auto found = std::find(kExperimentKinds.begin(), kExperimentKinds.end(), kind);
-    if (found == kExperimentKinds.end()) {
-        in.refuse("request: 'kind' must be chaos-run, chaos-soak or test");
-        return {};
-    }
-    ExperimentRequest out{static_cast<ExperimentKind>(found - kExperimentKinds.begin()), {}, true};
+    const std::optional<ExperimentKind> kind = decode_kind(in);
+    if (!kind) return {};
+    ExperimentRequest out{*kind, {}, true};
     switch (out.kind) {
         case ExperimentKind::chaos_run:
             out.words = {"chaos", "run"};
@@ -102,6 +107,16 @@ ExperimentRequest decode_experiment(io::RequestReader& in) {
             break;
     }
     append_seed(in, out.words);
+    return out;
+}
+
+ExperimentEventRequest decode_reported_event(io::RequestReader& in) {
+    ExperimentEventRequest out{decode_kind(in).value_or(ExperimentKind::test),
+                               in.text("command", kExperimentCommandMax)};
+    if (const boost::json::value* event = in.find("event"); event != nullptr && event->is_object())
+        out.event = boost::json::serialize(*event);
+    else
+        in.refuse("request: 'event' must be an object");
     return out;
 }
 

@@ -27,6 +27,7 @@ object run_object(const ExperimentRun& run) {
             {"kind", name(run.kind)},
             {"command", cli::json_text(run.command)},
             {"state", kRunStates.at(static_cast<std::size_t>(run.state))},
+            {"reported", run.is_reported},
             {"started_unix_ms", run.started_unix_ms},
             {"ended_unix_ms", ended},
             {"outcome", text_or_null(run.outcome)},

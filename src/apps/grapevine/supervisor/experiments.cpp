@@ -58,9 +58,53 @@ Experiments::~Experiments() {
     if (late_) runtime_.cancel(*late_);
 }
 
+base::Status Experiments::check_idle() const {
+    if (!is_busy()) return {};
+    return base::fail(base::ErrorCode::busy, runs_.back().command + " is at work; wait for its end, or stop it");
+}
+
+void Experiments::add_run(ExperimentKind kind, std::string command) {
+    log_.clear();
+    summary_.reset();
+    ExperimentRun& run = runs_.emplace_back();
+    run.id = ++last_id_;
+    run.kind = kind;
+    run.command = std::move(command);
+    run.started_unix_ms = runtime_.wall_now().unix_ms;
+}
+
+void Experiments::end_run() {
+    runs_.back().state = ExperimentRun::State::ended;
+    runs_.back().ended_unix_ms = runtime_.wall_now().unix_ms;
+    tell(nullptr);
+}
+
+base::Status Experiments::report(io::ClientId client, const ExperimentEventRequest& told) {
+    if (reporter_ != client) {
+        if (auto idle = check_idle(); !idle) return idle;
+        const auto event = decode_experiment_event(told.event);
+        if (!event || text_in(*event, "event") != "begun") return base::invalid("request: a run begins with 'begun'");
+        add_run(told.kind, told.command);
+        runs_.back().is_reported = true;
+        reporter_ = client;
+    }
+    on_event(told.event);
+    if (summary_) on_gone(client);
+    return {};
+}
+
+void Experiments::on_gone(io::ClientId client) {
+    if (reporter_ != client) return;
+    reporter_.reset();
+    if (!summary_) log_ = "the command has ended without saying how it went";
+    const object* load = summary_ ? object_in(*summary_, "load") : nullptr;
+    const bool has_lost = load != nullptr && number_in(*load, "lost") > 0;
+    judge(runs_.back(), has_lost ? 1 : 0);
+    end_run();
+}
+
 base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wanted) {
-    if (is_busy())
-        return base::fail(base::ErrorCode::busy, runs_.back().command + " is at work; wait for its end, or stop it");
+    if (auto idle = check_idle(); !idle) return idle;
     if (wanted.needs_faults && !config_.allow_faults) {
         return base::fail(base::ErrorCode::denied,
                           "these nodes do not allow faults; start them with grapevine up --allow-faults");
@@ -72,17 +116,11 @@ base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wa
     handlers.on_output = [this](std::string_view text) { on_output(text); };
     handlers.on_log = [this](std::string_view text) { on_log(text); };
     handlers.on_exit = [this](int status) { on_exit(status); };
-    log_.clear();
-    summary_.reset();
     lines_.emplace(kLineMax);
     auto process = ChildProcess::start(runtime_, command, config_.run_dir / "experiments.log", std::move(handlers));
     if (!process) return tl::unexpected(process.error());
     process_ = std::move(*process);
-    ExperimentRun& run = runs_.emplace_back();
-    run.id = ++last_id_;
-    run.kind = wanted.kind;
-    run.command = "grapevine " + joined(wanted.words, " ");
-    run.started_unix_ms = runtime_.wall_now().unix_ms;
+    add_run(wanted.kind, "grapevine " + joined(wanted.words, " "));
     starter_ = client;
     late_ = runtime_.at(runtime_.now() + kBeginWithin, base::Duration::zero(), [this] {
         late_.reset();
@@ -184,9 +222,7 @@ void Experiments::on_exit(int wait_status) {
         return;
     }
     judge(run, wait_status);
-    run.state = ExperimentRun::State::ended;
-    run.ended_unix_ms = runtime_.wall_now().unix_ms;
-    tell(nullptr);
+    end_run();
     for (const io::ClientId client : std::exchange(stoppers_, {}))
         effects_.answer(client, encode_run_answer(run));
 }
@@ -194,6 +230,7 @@ void Experiments::on_exit(int wait_status) {
 base::Status Experiments::stop(io::ClientId client) {
     if (!is_busy() || runs_.back().state == ExperimentRun::State::starting)
         return base::fail(base::ErrorCode::not_found, "no experiment is at work");
+    if (reporter_) return base::invalid(runs_.back().command + " was started in a terminal; end it there with Ctrl-C");
     stoppers_.push_back(client);
     if (std::exchange(runs_.back().state, ExperimentRun::State::stopping) != ExperimentRun::State::stopping) {
         process_->terminate(kStopGrace);

@@ -9,6 +9,8 @@
 //     words are the error, and nothing is remembered.
 //  3. The last kRunsMax are remembered, with at most kEventsMax events in all: whichever has most loses its oldest.
 //  4. A stop is SIGTERM, on which the command reverts and waits until all is well; after kStopGrace it is killed.
+//  5. A command that was started elsewhere reports its events itself. Its run begins with "begun", and ends with
+//     "ended" or with its connection. It cannot be stopped from here.
 
 #include <cstdint>
 #include <deque>
@@ -38,6 +40,7 @@ struct ExperimentRun {
     ExperimentKind kind = ExperimentKind::chaos_run;
     std::string command;  // As a user would type it.
     State state = State::starting;
+    bool is_reported = false;  // Rule 5.
     std::uint64_t started_unix_ms = 0, ended_unix_ms = 0;
     std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken": without its end.
     std::string why;
@@ -75,10 +78,16 @@ public:
     base::Status start(io::ClientId client, const ExperimentRequest& wanted);
     base::Status stop(io::ClientId client);
     void list(io::ClientId client);
+    // Rule 5. The caller answers.
+    base::Status report(io::ClientId client, const ExperimentEventRequest& told);
+    void on_gone(io::ClientId client);
 
     [[nodiscard]] const std::deque<ExperimentRun>& runs() const { return runs_; }
 
 private:
+    void add_run(ExperimentKind kind, std::string command);
+    void end_run();
+    [[nodiscard]] base::Status check_idle() const;
     void on_output(std::string_view text);
     void on_log(std::string_view text);
     void on_event(std::string_view line);
@@ -89,19 +98,20 @@ private:
     [[nodiscard]] std::string last_words() const;
     void bound_events();
     void tell(const boost::json::object* news);
-    [[nodiscard]] bool is_busy() const { return process_ != nullptr; }
+    [[nodiscard]] bool is_busy() const { return process_ != nullptr || reporter_; }
 
     io::Runtime& runtime_;
     Config config_;
     Effects effects_;
     TestCatalogue tests_;
-    std::deque<ExperimentRun> runs_;  // Oldest first; the last one is that of process_.
+    std::deque<ExperimentRun> runs_;  // Oldest first; the last one is that of process_ or reporter_.
     std::uint64_t last_id_ = 0;
     std::unique_ptr<ChildProcess> process_;
     std::optional<LineSplitter> lines_;
     std::string log_;                             // The end of what it says on stderr.
     std::optional<boost::json::object> summary_;  // Its last event.
     std::optional<io::ClientId> starter_;
+    std::optional<io::ClientId> reporter_;
     std::vector<io::ClientId> stoppers_;
     std::optional<io::TaskId> late_;
 };

@@ -127,6 +127,26 @@ TEST_F(ExperimentsTest, ThereIsOneAtATimeAndItCanBeStopped) {
     EXPECT_FALSE(experiments->stop({3})) << "nothing is at work";
 }
 
+TEST_F(ExperimentsTest, ACommandThatWasStartedElsewhereReportsItsRun) {
+    const auto experiments = make();
+    const auto report = [&](std::uint64_t client, const char* event) {
+        return experiments->report({client}, {ExperimentKind::chaos_run, "grapevine chaos run kill-node", event});
+    };
+    EXPECT_FALSE(report(1, R"({"event":"applied","at":1})")) << "its beginning was refused";
+    ASSERT_TRUE(report(1, R"({"event":"begun","at":1})"));
+    EXPECT_FALSE(report(2, R"({"event":"begun","at":1})"));
+    EXPECT_FALSE(experiments->start({2}, {}));
+    EXPECT_FALSE(experiments->stop({2}));
+    ASSERT_TRUE(report(1, R"({"event":"ended","at":2,"passed":1,"failed":0})"));
+    EXPECT_EQ(experiments->runs().back().outcome, "passed");
+    EXPECT_EQ(told.size(), 3U) << "both events, and its end";
+    ASSERT_TRUE(report(2, R"({"event":"begun","at":3})"));
+    experiments->on_gone({1});
+    EXPECT_EQ(experiments->runs().back().state, ExperimentRun::State::running);
+    experiments->on_gone({2});
+    EXPECT_EQ(experiments->runs().back().outcome, "broken");
+}
+
 TEST_F(ExperimentsTest, FaultsNeedPermission) {
     const auto experiments = make(false);
     const auto refused = experiments->start({1}, {ExperimentKind::chaos_run, {"chaos", "run"}, true});

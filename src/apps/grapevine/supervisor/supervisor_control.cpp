@@ -98,6 +98,7 @@ base::Status SupervisorControl::on_line(io::ClientId client, std::string_view li
 void SupervisorControl::on_gone(io::ClientId client) {
     jobs_.forget(client);
     followers_.remove(client);
+    experiments_.on_gone(client);
     if (!cluster_.stopping()) static_cast<void>(leases_.end(client));
 }
 
@@ -234,6 +235,14 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ReleaseRequ
 
 base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentRequest& wanted) {
     return experiments_.start(client, wanted);
+}
+
+// The lease lets the command be silent during a long fault, and tells when it is gone.
+base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentEventRequest& wanted) {
+    if (auto taken = experiments_.report(client, wanted); !taken) return taken;
+    server_->begin_lease(client);
+    server_->answer(client, R"({"ok":true})");
+    return {};
 }
 
 base::Status SupervisorControl::carry_out(io::ClientId client, const StopExperimentRequest&) {

@@ -50,6 +50,7 @@ private:
     base::Status carry_out(io::ClientId client, const BootstrapRequest& wanted);
     base::Status carry_out(io::ClientId client, const LogsRequest& wanted);
     base::Status carry_out(io::ClientId client, const ExperimentRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ExperimentEventRequest& wanted);
     base::Status carry_out(io::ClientId client, const StopExperimentRequest& wanted);
     base::Status carry_out(io::ClientId client, const ExperimentsRequest& wanted);
     // All of them, or none where there is no room.

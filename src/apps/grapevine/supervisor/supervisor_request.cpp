@@ -155,6 +155,7 @@ base::Result<SupervisorRequest> decode_supervisor_request(std::string_view line)
         return in.done<SupervisorRequest>(BootstrapRequest{in.take("", decode_layouts(in.find("meshes")))});
     if (*op == LogsRequest::kOp) return in.done(decode_logs(in));
     if (*op == ExperimentRequest::kOp) return in.done<SupervisorRequest>(decode_experiment(in));
+    if (*op == ExperimentEventRequest::kOp) return in.done<SupervisorRequest>(decode_reported_event(in));
     if (*op == StopExperimentRequest::kOp) return in.done<SupervisorRequest>(StopExperimentRequest{});
     if (*op == ExperimentsRequest::kOp) return in.done<SupervisorRequest>(ExperimentsRequest{});
     const auto action = std::find(kActions.begin(), kActions.end(), std::string_view(*op));
@@ -162,7 +163,7 @@ base::Result<SupervisorRequest> decode_supervisor_request(std::string_view line)
     return base::invalid(
         "request: unknown op '" + base::printable(*op) +
         "'; list, spawn, stop, kill, restart, wedge, resume, release, bootstrap, logs, watch, experiment, "
-        "experiment-stop and experiments exist");
+        "experiment-event, experiment-stop and experiments exist");
 }
 
 std::string encode(const ListRequest&) {

@@ -80,7 +80,7 @@ struct LogsRequest {
 
 using SupervisorRequest =
     std::variant<ListRequest, EventsRequest, SpawnRequest, ActionRequest, ReleaseRequest, BootstrapRequest, LogsRequest,
-                 ExperimentRequest, StopExperimentRequest, ExperimentsRequest>;
+                 ExperimentRequest, ExperimentEventRequest, StopExperimentRequest, ExperimentsRequest>;
 
 // One line without its newline. Unknown operations and unknown members are errors, and named.
 base::Result<SupervisorRequest> decode_supervisor_request(std::string_view line);

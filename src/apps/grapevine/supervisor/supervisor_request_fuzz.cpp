@@ -80,7 +80,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                     check_again(wanted);
                                 },
                                 [](const apps::ExperimentRequest& wanted) { check_experiment(wanted); },
-                                [](const apps::StopExperimentRequest&) {}, [](const apps::ExperimentsRequest&) {},
+                                [](const apps::ExperimentEventRequest&) {}, [](const apps::StopExperimentRequest&) {},
+                                [](const apps::ExperimentsRequest&) {},
                                 [](const apps::LogsRequest& wanted) {
                                     GRAPEVINE_ASSERT(wanted.lines <= apps::kLogLinesMax, "lines are bounded");
                                     check_again(wanted);
