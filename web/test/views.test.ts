@@ -306,6 +306,23 @@ describe('charts', () => {
     expect(silent.lines[0]?.values).toContain(null);
     expect(silent.lines[0]?.values).not.toContain(0);
   });
+  it('has a rate from the first point of a young counter', () => {
+    const young = { ...series('a', [[15e6, 50, 1]]), start_unix_us: 5e6 };
+    expect(pointsOf(young, 'sum', true)).toEqual([[15e6, 5]]);
+    expect(pointsOf({ ...young, history: [[900e6, 50, 1]] }, 'sum', true)).toEqual([]);
+  });
+  it('keeps the lines that have collapsed or ended, among many that have not', () => {
+    const line = (name: string, values: number[]): MetricSeries =>
+      series(
+        name,
+        values.map((value, i) => [i * 10e6, value, 1]),
+      );
+    const steady = Array.from({ length: 20 }, (_, i) => line(`steady${i}`, Array<number>(12).fill(10 + i)));
+    const all = [...steady, line('fell', [...Array<number>(11).fill(20), 0]), line('ended', [20, 20])];
+    const names = chartOf(metric(all, false), 'type', 10).lines.map(({ name }) => name);
+    expect(names).toEqual(expect.arrayContaining(['fell', 'ended', 'steady19', 'steady10']));
+    expect(names).toHaveLength(12);
+  });
   it('says small numbers with the digits that they need', () => {
     expect([0.01, 0.02].map((value) => tickText(value, 0.01))).toEqual(['0.01', '0.02']);
     expect([0, 5, 10].map((value) => tickText(value, 5))).toEqual(['0', '5', '10']);

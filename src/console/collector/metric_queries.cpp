@@ -40,6 +40,7 @@ SeriesRow series_row(const Rows& rows) {
     row["node"] = rows.text(6);
     row["instance"] = rows.text(7);
     row["attributes"] = stored_json(rows.text(8));
+    row["start_unix_us"] = to_us(rows.integer(19));
     row["unix_us"] = to_us(rows.integer(9));
     row["value"] = rows.real(10);
     if (rows.integer(1) == 2) {
@@ -80,7 +81,8 @@ Queries::Answer Queries::metrics() {
 Queries::Answer Queries::metric(std::string_view name, const MetricFilter& filter) {
     static constexpr const char* kSql =
         "SELECT s.id, s.kind, s.unit, s.description, r.service, r.mesh, r.node, r.instance, s.attributes, s.unix_ns,"
-        " s.value, s.count, s.min, s.max, s.bounds, s.buckets, s.exemplar_trace, s.exemplar_span, s.monotonic"
+        " s.value, s.count, s.min, s.max, s.bounds, s.buckets, s.exemplar_trace, s.exemplar_span, s.monotonic,"
+        " s.start_ns"
         " FROM series s LEFT JOIN resources r ON r.id = s.resource WHERE s.metric = ?1"
         " AND (?2 IS NULL OR r.service = ?2) AND (?3 IS NULL OR r.mesh = ?3)"
         " AND (?4 IS NULL OR r.node = ?4 OR r.instance = ?4) AND s.unix_ns >= ?6"

@@ -363,6 +363,7 @@ export interface MetricSeries {
   node: string;
   instance: string;
   attributes: Record<string, unknown> | null;
+  start_unix_us?: number; // When a counter was zero.
   unix_us?: number; // Of the newest point: value and count.
   value: number;
   count?: number;

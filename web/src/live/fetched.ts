@@ -14,13 +14,13 @@ export interface Fetched<T> {
   again: () => void;
 }
 
-export function useFetched<T>(path: string | null, everyMs?: number): Fetched<T> {
+export function useFetched<T>(path: string | null, everyMs?: number | ((data: T | undefined) => number)): Fetched<T> {
   const query = useQuery<T>({
     queryKey: [path],
     enabled: path !== null,
     placeholderData: keepPreviousData,
     gcTime: 0,
-    refetchInterval: everyMs ?? false,
+    refetchInterval: ({ state }) => (typeof everyMs === 'function' ? everyMs(state.data) : (everyMs ?? false)),
     refetchOnWindowFocus: everyMs !== undefined, // A hidden tab does not ask.
     queryFn: ({ signal }) => getJson<T>(path ?? '', AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])),
   });

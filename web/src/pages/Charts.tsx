@@ -15,12 +15,16 @@ import { Scroll } from '../ui/Scroll';
 import { Table, type Column } from '../ui/Table';
 import { chartOf, LIMIT_OF, readable, scaled, type By } from './chartData';
 
+const EVERY_MS = 10_000;
+const EMPTY_EVERY_MS = 1000; // Until the first values have come.
 const NONE =
   'No metric has come. Nodes of `grapevine up` send theirs here every 10 s; others with `OTEL_EXPORTER_OTLP_ENDPOINT`.';
 
 export function Charts({ query }: { query: URLSearchParams }): React.JSX.Element {
   const name = query.get('metric') ?? '';
-  const list = useFetched<{ metrics: MetricSummary[] }>('/api/metrics', 10_000);
+  const list = useFetched<{ metrics: MetricSummary[] }>('/api/metrics', (data) =>
+    data?.metrics.length ? EVERY_MS : EMPTY_EVERY_MS,
+  );
   return name === '' ? (
     <List list={list.data?.metrics} error={list.error} query={query} />
   ) : (
@@ -109,7 +113,7 @@ function One({ name, all, query }: { name: string; all: MetricSummary[]; query: 
       node: query.get('node'),
       service: type,
     }),
-    10_000,
+    (data) => (data?.series.length ? EVERY_MS : EMPTY_EVERY_MS),
   );
   const limitName = LIMIT_OF[name];
   const limit = useFetched<Metric>(
@@ -121,17 +125,23 @@ function One({ name, all, query }: { name: string; all: MetricSummary[]; query: 
           node: query.get('node'),
           service: type,
         }),
-    10_000,
+    EVERY_MS,
   );
   const { unit: word, factor } = readable(metric.data?.unit ?? '');
   const step = Math.max(10, since / 120);
-  const data = useMemo(
-    () => (metric.data ? scaled(chartOf(metric.data, by, step, type), factor) : null),
-    [metric.data, by, step, type, factor],
-  );
+  const { experiments } = store;
+  const data = useMemo(() => {
+    // The axis has at least a minute, and every fault of the time that was asked for, also one before the first value.
+    const now = Date.now() + store.clockAheadMs;
+    const asked = now - since * 1000;
+    const from = Math.max(asked, Math.min(now - 60_000, experiments.between(asked, Infinity)[0]?.at ?? now));
+    return metric.data ? scaled(chartOf(metric.data, by, step, { type, fromS: from / 1000 }), factor) : null;
+  }, [metric.data, by, since, type, factor, experiments.revision]);
   const limits = useMemo(() => {
     const lines =
-      limitName !== undefined && limit.data ? scaled(chartOf(limit.data, by, step, type, Infinity), factor).lines : [];
+      limitName !== undefined && limit.data
+        ? scaled(chartOf(limit.data, by, step, { type, most: Infinity }), factor).lines
+        : [];
     return new Map(lines.flatMap((line) => (line.last === null || line.last <= 0 ? [] : [[line.name, line.last]])));
   }, [limit.data, limitName, by, step, type, factor]);
   const hide = query.get('hide') ?? '';

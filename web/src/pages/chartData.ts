@@ -36,6 +36,14 @@ function keyOf(series: MetricSeries, by: By): string {
 const CARRIED = 2.5; // Times its own interval: as long a series is taken to say what it said last,
 const SAME_US = 65e6; // and so long in any case: the store keeps a point that says the same as the last once a minute.
 
+// A counter is zero at its start, so the first point of a young one is enough for a rate.
+export function rateSinceStart(
+  { start_unix_us: start = 0 }: MetricSeries,
+  [at, value]: readonly [number, number, ...number[]],
+): number | undefined {
+  return start > 0 && at > start && at - start <= SAME_US ? (value * 1e6) / (at - start) : undefined;
+}
+
 // Points as [µs, value]; of what only grows, its growth a second. Where it went back a new life began: nothing is said
 // of that step.
 export function pointsOf(series: MetricSeries, kind: string, monotonic: boolean): [number, number][] {
@@ -64,6 +72,8 @@ export function pointsOf(series: MetricSeries, kind: string, monotonic: boolean)
       out.push([at, value]);
     } else {
       const before = history[i - 1];
+      const first = before ? undefined : rateSinceStart(series, point);
+      if (first !== undefined) out.push([at, first]);
       if (!before || at <= before[0] || value < before[1]) continue;
       const [gap, grown] = [at - before[0], value - before[1]];
       // A value that stays is kept once a minute: it stood still until the last interval.
@@ -93,10 +103,41 @@ function carried(points: readonly [number, number][], seconds: readonly number[]
   });
 }
 
+// How far a line is below its own mean, if it has fallen to less than half of that or has ended.
+function fallOf({ values, last }: Line): number {
+  const known = values.filter((value) => value !== null);
+  const mean = known.reduce((a, b) => a + b, 0) / known.length;
+  return (last ?? 0) < mean / 2 ? mean - (last ?? 0) : 0;
+}
+
+// The highest lines. Up to half of the places go to those that have collapsed, since they are often what one looks for.
+function chosen(lines: readonly Line[], most: number): Line[] {
+  const fallen = lines
+    .map((line) => ({ line, fall: fallOf(line) }))
+    .filter(({ fall }) => fall > 0)
+    .sort((a, b) => b.fall - a.fall)
+    .slice(0, most / 2);
+  const highest = [...lines].sort(
+    (a, b) => (b.last ?? -Infinity) - (a.last ?? -Infinity) || (a.name < b.name ? -1 : 1),
+  );
+  return [...new Set([...fallen.map(({ line }) => line), ...highest])].slice(0, most);
+}
+
+export interface ChartOptions {
+  type?: string;
+  most?: number; // Lines.
+  fromS?: number; // The axis begins here at the latest, also if the values begin later.
+}
+
 // Of a group: what grows is added up, of what does not the mean is taken.
-export function chartOf(metric: Metric, by: By, stepS: number, type = '', most = LINES_MAX): ChartData {
+export function chartOf(
+  metric: Metric,
+  by: By,
+  stepS: number,
+  { type = '', most = LINES_MAX, fromS = Infinity }: ChartOptions = {},
+): ChartData {
   const groups = new Map<string, [number, number][][]>();
-  let [first, last] = [Infinity, -Infinity];
+  let [first, last] = [fromS * 1e6, -Infinity];
   for (const series of metric.series) {
     if (type !== '' && series.service !== type) continue;
     const points = pointsOf(series, metric.kind, metric.monotonic);
@@ -117,9 +158,8 @@ export function chartOf(metric: Metric, by: By, stepS: number, type = '', most =
     });
     return { name, members: members.length, values, last: values[values.length - 1] ?? null };
   });
-  lines.sort((a, b) => (b.last ?? -Infinity) - (a.last ?? -Infinity) || (a.name < b.name ? -1 : 1));
   // By name, so that each keeps its place and its colour while values change.
-  const drawn = lines.slice(0, most).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const drawn = chosen(lines, most).sort((a, b) => (a.name < b.name ? -1 : 1));
   return { seconds, lines: drawn, more: Math.max(0, lines.length - most) };
 }
 

@@ -119,8 +119,7 @@ export function Chart({
   const theme = useThemeKey();
   const { experiments } = useWorld();
   const first = (data.seconds[0] ?? 0) * 1000;
-  const last = (data.seconds[data.seconds.length - 1] ?? 0) * 1000;
-  const faults = experiments.between(first, last);
+  const faults = experiments.between(first, Infinity); // Those after the last value are drawn at the right edge.
   const bands = useRef(faults);
   bands.current = faults;
   const limited = data.lines.flatMap(({ name }, i) => {
@@ -202,7 +201,8 @@ export function Chart({
     };
   }, [shape, theme, height]);
   useEffect(() => drawn.current?.setData(newest.current), [data, limits]);
-  useEffect(() => drawn.current?.redraw(), [experiments.revision]);
+  // A full redraw() would set the time scale to what it is now, which is nothing until a new plot has been drawn once.
+  useEffect(() => drawn.current?.redraw(false), [experiments.revision]);
   return (
     <>
       <div

@@ -5,6 +5,7 @@ import { useMemo } from 'react';
 import { withParameters } from '../../core/api';
 import type { Metric, MetricSeries } from '../../core/contract';
 import { useFetched } from '../../live/fetched';
+import { rateSinceStart } from '../../pages/chartData';
 
 const EVERY_MS = 10_000;
 const SINCE_S = 150; // The store keeps a value that stays the same once a minute.
@@ -18,10 +19,11 @@ export interface MessageRates {
 // By the id of the node, over the last half minute that is told of. A counter that went back says nothing.
 export function ratesOf(all: MetricSeries[]): Map<string, number> {
   const out = new Map<string, number>();
-  for (const { instance, history, value, unix_us: now = 0 } of all) {
+  for (const series of all) {
+    const { instance, history, value, unix_us: now = 0 } = series;
     const [then, before] = history.findLast(([at]) => now - at >= OVER_US) ?? history[0] ?? [now, value];
-    if (now > then && value >= before)
-      out.set(instance, (out.get(instance) ?? 0) + ((value - before) * 1e6) / (now - then));
+    const rate = now > then ? ((value - before) * 1e6) / (now - then) : rateSinceStart(series, [now, value]);
+    if (rate !== undefined && rate >= 0) out.set(instance, (out.get(instance) ?? 0) + rate);
   }
   return out;
 }
