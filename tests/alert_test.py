@@ -5,11 +5,12 @@ import http.server
 import json
 import os
 import signal
+import socket
 import sys
 import threading
 
 import cli_support as cli
-from console_support import Console
+from console_support import Console, ask_node
 
 UP = ("up", "--meshes", "1", "--per-mesh", "broker=2,gateway=1", "--json")
 
@@ -70,5 +71,36 @@ def metrics_have_every_node(home):
         assert up.end() == 0
 
 
+def the_health_of_a_node_elsewhere_is_exported_or_unknown(home):
+    elsewhere = home / "elsewhere"  # With a registry of its own, as on another machine.
+    elsewhere.mkdir(mode=0o700)
+    with cli.Program(home, *UP) as up:
+        state = json.loads(up.line(90))
+        console, here = Console(state["console"]), state["nodes"][0]
+        words = ("node", "--mesh", "mesh1", "--type", "far", "--allow-faults", "--data-dir", elsewhere / "node",
+                 "--bind", "127.0.0.1:0", "--seed", ask_node(here["data_dir"], {"op": "status"})["ticket"])
+
+        def verdict_has(text):
+            cli.wait_until(lambda: text in console.get("/api/world")["verdict"]["text"], 60, f"the verdict has '{text}'")
+            return console.get("/api/world")["verdict"]["overall"]
+
+        with cli.Program(elsewhere, *words) as node:
+            far = json.loads(node.line(30))
+            assert verdict_has("the health of 1 member is unknown") == "unknown"
+            refused = console.get(f"/api/pair?from={far['id']}&to={here['id']}", 404)
+            assert f"{far['name']} cannot be asked" in refused["error"]["message"], refused
+            assert node.end() == 0
+        exports = {"OTEL_EXPORTER_OTLP_ENDPOINT": console.url, "OTEL_METRIC_EXPORT_INTERVAL": "200"}
+        with cli.Program(elsewhere, *words, env=exports) as node, socket.socket(socket.AF_UNIX) as lease:
+            node.line(30)
+            lease.connect(str(elsewhere / "node" / "control.sock"))
+            lease.sendall(b'{"op":"fault","delay_ms":1}\n')
+            assert verdict_has(f"{far['name']}: reports fault_injected") == "warning"
+            assert 'grapevine_alert{kind="fault_injected",severity="warning",mesh="mesh1",type="far"' in console.ask("/metrics")[1].decode()
+            lease.close()
+            verdict_has("all is well")
+        assert up.end() == 0
+
+
 if __name__ == "__main__":
-    sys.exit(cli.main([alerts_are_told, metrics_have_every_node]))
+    sys.exit(cli.main([alerts_are_told, metrics_have_every_node, the_health_of_a_node_elsewhere_is_exported_or_unknown]))

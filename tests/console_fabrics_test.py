@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The console's pages in a headless Chromium, against fabrics that `up` does not bring: 10,000 simulated nodes, and real
-ones behind NATs. Skipped as console_pages_test.py is."""
+"""The console's pages in a headless Chromium, against other fabrics than that of a plain `up`: 10,000 simulated nodes, real
+ones behind NATs, and real ones that are cut off from each other. Skipped as console_pages_test.py is."""
 
 import json
 import subprocess
@@ -34,8 +34,18 @@ def nodes_behind_nats(home):
         lab.end()
 
 
+def nodes_that_are_cut_off(home):
+    soon = {"OTEL_BSP_SCHEDULE_DELAY": "200", "OTEL_METRIC_EXPORT_INTERVAL": "1000"}
+    with cli.Program(home, "up", "--json", "--allow-faults", "--per-mesh", "gateway=1,broker=1", env=soon) as up:
+        state = json.loads(up.line(90))
+        url, _, token = state["console"].partition("/#token=")
+        drive(home, ["e2e/run.mjs", "--fabric=faulty"], GRAPEVINE_CONSOLE=url, GRAPEVINE_TOKEN=token,
+              GRAPEVINE_NODES=json.dumps(state["nodes"]), XDG_RUNTIME_DIR=str(home))
+        assert up.end() == 0
+
+
 if __name__ == "__main__":
     if not PAGES.exists() or CHROMIUM is None:
         print("no pages, or no chromium")
         sys.exit(77)
-    sys.exit(cli.main([ten_thousand_nodes, nodes_behind_nats]))
+    sys.exit(cli.main([ten_thousand_nodes, nodes_behind_nats, nodes_that_are_cut_off]))
