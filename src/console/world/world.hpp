@@ -23,6 +23,7 @@
 //     digest of the same life does not replace that.
 //  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
 //     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
+//     A kFlowStep in which all messages of one direction arrived clears the failures of that direction.
 // 10. The health of a node is known if it can be asked, or for kExportFresh after it exported its issues.
 
 #include <array>

@@ -98,6 +98,8 @@ void World::step_flows(const Moment& at) {
         *flows_step_ += kFlowStep;
         for (auto it = flows_.begin(); it != flows_.end();) {
             Flow& flow = it->second;
+            if (flow.from_a.back() > 0 && flow.failed_from_a.back() == 0) flow.failed_from_a = {};
+            if (flow.from_b.back() > 0 && flow.failed_from_b.back() == 0) flow.failed_from_b = {};
             for (Flow::Steps* steps : {&flow.from_a, &flow.from_b, &flow.failed_from_a, &flow.failed_from_b}) {
                 std::rotate(steps->begin(), steps->begin() + 1, steps->end());
                 steps->back() = 0;

@@ -80,8 +80,9 @@ TEST_F(FlowsTest, WithinAMeshOnlyAFailingFlowIsALink) {
     EXPECT_GT(flow(1, 2)->failed_from_b, 0);
     EXPECT_EQ(flow(1, 2)->failed_from_a, 0);
     pass(std::chrono::seconds(30));
+    EXPECT_NE(flow(1, 2), nullptr) << "nothing has arrived since";
     send(2, 1);
-    pass(std::chrono::seconds(30));
+    pass(World::kFlowStep);
     EXPECT_EQ(flow(1, 2), nullptr);
 }
 

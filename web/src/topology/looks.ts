@@ -100,7 +100,7 @@ export const LINKS: Record<LinkLook, { words: string; ink: string; width: number
 
 type Role = Pick<LinkRow, 'kind' | 'said_by' | 'eager' | 'failed_from_a' | 'failed_from_b'>;
 
-// Some of its traced messages of the last minute failed.
+// Some of its traced messages of the last minute failed, and it has not recovered since.
 export function isFailing({ failed_from_a: fromA = 0, failed_from_b: fromB = 0 }: Role): boolean {
   return fromA + fromB > 0;
 }
