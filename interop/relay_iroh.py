@@ -4,9 +4,12 @@ URL of a relay only, and no UDP gets through."""
 import json
 import os
 import subprocess
+import sys
+from pathlib import Path
 
 import endpoint
 import gossip
+import peers
 import relay
 import tickets
 from harness import Failure
@@ -68,6 +71,23 @@ def through_iroh(hub, grapevine, iroh, seed, form):
 
 def run(grapevine, iroh, seed, form):
     return relay.without_udp(through_iroh, grapevine, iroh, seed, form)
+
+
+def run_discovery(grapevine, iroh, _seed, _form):
+    """Here the relay is ours, and UDP gets through: two iroh endpoints behind home routers of the NAT lab."""
+    sys.path.append(str(Path(__file__).resolve().parent.parent / "tests"))
+    import nat_lab
+    import nat_pairs
+    if why := nat_lab.why_not():
+        raise peers.Unavailable(why)
+    pair = nat_pairs.RelayPair(iroh, grapevine, "iroh", "iroh", "tls")
+    try:
+        result = nat_pairs.measure(pair, ("port-restricted", "port-restricted"), 0.005)
+    except RuntimeError as error:
+        raise Failure(str(error)) from None
+    if result.path != nat_pairs.DIRECT:
+        raise Failure(f"their path is {result.path}")
+    return f"direct after {result.direct:.2f} s"
 
 
 # ---- gossip ----------------------------------------------------------------------------------------------------------

@@ -71,7 +71,7 @@ constexpr std::array kOtherwise{
             "Stack::leak_limits, which compares the two; the world, when a process ends"},
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
-    Covered{"Stack::discover_address", "interop/relay.py: only iroh's relays answer"},
+    Covered{"Stack::discover_address", "tests/nat_relay_test.py"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "
             "Node::handle",

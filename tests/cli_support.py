@@ -17,9 +17,10 @@ signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 
 def clean_environment(home):
-    """Nothing of the caller's settings: an own home, no MESH_*, no colour of a terminal."""
+    """Nothing of the caller's settings: an own home, no MESH_*, no proxy, no colour of a terminal."""
     env = {name: value for name, value in os.environ.items()
-           if not name.startswith(("MESH_", "XDG_", "OTEL_")) and name not in ("STATE_DIRECTORY", "NO_COLOR", "COLUMNS")}
+           if not name.startswith(("MESH_", "XDG_", "OTEL_")) and name not in ("STATE_DIRECTORY", "NO_COLOR", "COLUMNS")
+           and not name.lower().endswith("_proxy")}
     return dict(env, HOME=str(home), XDG_RUNTIME_DIR=str(home))
 
 

@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
 """Measures how two peers behind NATs reach each other, for each pair of kinds of NAT. Needs root.
 
-    tests/nat_pairs.py [--peer grapevine|iroh|grapevine-iroh|iroh-grapevine] [--runs N] [--kinds KIND,...] [--delay SECONDS] [--json]
+    tests/nat_pairs.py [--peer grapevine|iroh|grapevine-iroh|iroh-grapevine|grapevine-grapevine]
+                       [--relay iroh|tls|plain|node] [--runs N] [--kinds KIND,...] [--delay SECONDS] [--json]
 
-Of two kinds of peers, the first is the sender, which dials. In each run, a new lab has a public host, and a sender and a receiver behind a router each. The clock starts when both
+`grapevine` alone means nodes of one mesh, and in a pair `listen` or `connect`. Of a pair, the first is the sender, which
+dials. The relay of a pair is iroh's, `grapevine relay` with or without TLS, or a node's.
+
+In each run, a new lab has a public host, and a sender and a receiver behind a router each. The clock starts when both
 are ready. `delivered` is when the first message was acknowledged, and `direct` when packets had passed between the two
 hosts in both directions, without a third one. Both are medians, in milliseconds. Not a test, because the figures depend
 on the machine.
@@ -74,23 +78,36 @@ class GrapevinePair:
 
 
 class RelayPair:
-    """Two endpoints that know each other by an iroh relay on the public host. interop/rust-peers has the command line of
+    """Two endpoints that know each other by a relay on the public host. interop/rust-peers has the command line of
     those of iroh. Those of grapevine are `grapevine listen` and `grapevine connect`."""
 
     ALPN = "grapevine/nat-lab/1"
 
-    def __init__(self, iroh, grapevine, sender, receiver):
-        self.iroh, self.grapevine, self.kinds = iroh, grapevine, (sender, receiver)
+    def __init__(self, iroh, grapevine, sender, receiver, relay="iroh"):
+        self.iroh, self.grapevine, self.kinds, self.relay = iroh, grapevine, (sender, receiver), relay
+
+    def _relay(self, server, certificate, key):
+        """(command, URL)"""
+        secure, plain = f"https://{server.address}/", f"http://{server.address}:3340/"
+        return {
+            "iroh": ((self.iroh, "relay", server.address, certificate, key), secure),
+            "tls": ((self.grapevine, "relay", "--json", "--listen", "0.0.0.0:443", "--tls-cert", certificate,
+                     "--tls-key", key), secure),
+            "plain": ((self.grapevine, "relay", "--json"), plain),
+            "node": ((self.grapevine, "node", "--mesh", "mesh1", "--type", "gateway", "--bind", "0.0.0.0:3340",
+                      "--serve-relay"), plain),
+        }[self.relay]
 
     @contextlib.contextmanager
     def started(self, server, sender, receiver):
         certificate, key = tls_support.self_signed_for_rust(server.home, [socket.inet_aton(server.address)])
-        relay = self._start(server, self.iroh, "relay", server.address, certificate, key)
-        url = self._wait_for("ready", server)["url"]
-        self.at_relay = ("--alpn", self.ALPN, "--relay", url, "--relay-ca", certificate)
+        command, url = self._relay(server, certificate, key)
+        relay = self._start(server, *command)
+        self._wait_for("ready", server)
+        self.options = ("--alpn", self.ALPN, "--relay-ca", certificate)
         words = (self.iroh, "listen", url)
         if self.kinds[1] == "grapevine":
-            words = (self.grapevine, "listen", "--echo", *self.at_relay)
+            words = (self.grapevine, "listen", "--echo", "--relay", url, *self.options)
         listener = self._start(receiver, *words)
         self.sender = sender
         self.sending = self._dial(url, self._wait_for("ready", receiver))
@@ -103,7 +120,7 @@ class RelayPair:
         """`receiver`: what it said when it was ready. The ticket of grapevine has addresses, too."""
         if self.kinds[0] == "grapevine":
             with (self.sender.home / "log").open("wb") as log:
-                return self.sender.popen([self.grapevine, "connect", tickets.at_relay(receiver["id"], url), *self.at_relay],
+                return self.sender.popen([self.grapevine, "connect", tickets.at_relay(receiver["id"], url), *self.options],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
         sending = self._start(self.sender, self.iroh, "connect", url, receiver.get("ticket", receiver["id"]))
         self._wait_for("ready", self.sender)
@@ -202,13 +219,15 @@ def print_row(cells):
 
 def pair_of(options):
     kinds = options.peer.split("-") * 2
-    if "grapevine" in kinds and not options.program:
+    if ("grapevine" in kinds or options.relay != "iroh") and not options.program:
         raise nat_lab.Unavailable("no grapevine in $GRAPEVINE_BIN_DIR or $PATH: name it with --program")
     if options.peer == "grapevine":
         return GrapevinePair(options.program)
+    if "iroh" not in (*kinds, options.relay):
+        return RelayPair(None, options.program, *kinds[:2], options.relay)
     import peers  # Of interop/; builds the iroh peer on first use.
     try:
-        return RelayPair(options.iroh or peers.nat_peer(), options.program, *kinds[:2])
+        return RelayPair(options.iroh or peers.nat_peer(), options.program, *kinds[:2], options.relay)
     except (peers.Unavailable, peers.Failure) as why:
         raise nat_lab.Unavailable(str(why)) from None
 
@@ -216,8 +235,9 @@ def pair_of(options):
 def parsed():
     folder = os.environ.get("GRAPEVINE_BIN_DIR")
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--peer", choices=("grapevine", "iroh", "grapevine-iroh", "iroh-grapevine"),
+    parser.add_argument("--peer", choices=("grapevine", "iroh", "grapevine-iroh", "iroh-grapevine", "grapevine-grapevine"),
                         default="grapevine")
+    parser.add_argument("--relay", choices=("iroh", "tls", "plain", "node"), default="tls")
     parser.add_argument("--program", help="grapevine; default: that in $GRAPEVINE_BIN_DIR or $PATH")
     parser.add_argument("--iroh", help="the iroh peer; default: built from interop/rust-peers")
     parser.add_argument("--runs", type=int, default=5)

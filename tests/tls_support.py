@@ -15,8 +15,9 @@ class Datum(ctypes.Structure):
     _fields_ = [("data", ctypes.c_void_p), ("size", ctypes.c_uint)]
 
 
-def self_signed(folder, names=(), addresses=()):
-    """(certificate, key): files in PEM, the key its owner's alone. `addresses` are as socket.inet_aton gives them."""
+def self_signed(folder, names=(), addresses=(), valid=(-DAY, DAY)):
+    """(certificate, key): files in PEM, the key its owner's alone. `addresses` are as socket.inet_aton gives them,
+    `valid` is in seconds from now."""
     gnutls = ctypes.CDLL("libgnutls.so.30")
 
     def call(function, *arguments):
@@ -31,8 +32,8 @@ def self_signed(folder, names=(), addresses=()):
     call("crt_set_key", certificate, key)
     call("crt_set_serial", certificate, b"\x01", ctypes.c_size_t(1))
     now = int(time.time())
-    call("crt_set_activation_time", certificate, ctypes.c_long(now - DAY))
-    call("crt_set_expiration_time", certificate, ctypes.c_long(now + DAY))
+    call("crt_set_activation_time", certificate, ctypes.c_long(now + valid[0]))
+    call("crt_set_expiration_time", certificate, ctypes.c_long(now + valid[1]))
     call("crt_set_dn_by_oid", certificate, b"2.5.4.3", 0, b"test", 4)
     for kind, values in ((SAN_NAME, [name.encode() for name in names]), (SAN_ADDRESS, addresses)):
         for value in values:

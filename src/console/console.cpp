@@ -19,6 +19,7 @@
 #include "console/world/world.hpp"
 #include "console/world/world_json.hpp"
 #include "console/world/world_metrics.hpp"
+#include "io/http/served_certificate.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -52,8 +53,7 @@ public:
           pages_(std::move(config.pages)),
           collector_(std::move(collector)),
           name_(config.hosts.empty() ? std::string() : config.hosts.front()),
-          identity_(std::move(config.identity)),
-          guard_(std::move(config.token), config.access, identity_ ? Scheme::https : Scheme::http,
+          guard_(std::move(config.token), config.access, config.certificate_file.empty() ? Scheme::http : Scheme::https,
                  std::move(config.hosts)),
           audit_(config.collector.directory),
           world_(runtime.wall_now().unix_ms * kVersionsAMillisecond, moment()),
@@ -69,13 +69,26 @@ public:
             if (task) runtime_.cancel(*task);
     }
 
+    base::Status load_certificate(const io::TlsFiles& files) {
+        if (files.certificate_file.empty()) return {};
+        auto loaded = io::ServedCertificate::load(runtime_, files.certificate_file, files.key_file, [this] {
+            collector_->server().set_identity(certificate_->identity());
+            judge_certificate();
+            changed();
+        });
+        if (!loaded) return tl::unexpected(loaded.error());
+        certificate_ = std::move(*loaded);
+        judge_certificate();
+        return {};
+    }
+
     base::Status begin() {
         recall();
         CollectorGuests guests;
         guests.policy.gate = [this](const HttpRequest& request) { return guard_.check(request, runtime_.now()); };
         guests.policy.headers = Guard::headers();
         guests.policy.name = name_;
-        guests.policy.identity = std::move(identity_);
+        if (certificate_) guests.policy.identity = certificate_->identity();
         guests.policy.stream_ended = [this](HttpExchange exchange) { live_.on_close(exchange); };
         guests.on_spans = [this](const auto& spans) { on_spans(spans); };
         guests.on_points = [this](const auto& points) { on_points(points); };
@@ -145,6 +158,11 @@ public:
     [[nodiscard]] const CollectorRecord& record() const override { return collector_->record(); }
 
 private:
+    void judge_certificate() {
+        const Severity severity = certificate_->is_invalid() ? Severity::critical : Severity::warning;
+        world_.on_own_certificate(severity, certificate_->problem(), moment());
+    }
+
     Reply reply() {
         return [this](HttpExchange exchange, HttpResponse response) {
             collector_->server().reply(exchange, std::move(response));
@@ -379,7 +397,7 @@ private:
     StaticFiles pages_;
     std::unique_ptr<Collector> collector_;
     std::string name_;
-    io::TlsIdentity identity_;  // Until the server has it.
+    std::unique_ptr<io::ServedCertificate> certificate_;  // Null without TLS.
     Guard guard_;
     AuditLog audit_;
     World world_;
@@ -403,13 +421,15 @@ private:
 
 base::Result<std::unique_ptr<Console>> Console::start(io::Runtime& runtime, ConsoleConfig config,
                                                       SupervisorClient& supervisor) {
-    if (!config.collector.listen.is_loopback() && (!config.identity || config.token.empty())) {
+    if (!config.collector.listen.is_loopback() && (config.certificate_file.empty() || config.token.empty())) {
         return base::invalid("console: on " + config.collector.listen.text() +
                              ", which is not loopback, it needs TLS and a token");
     }
     auto collector = Collector::open(runtime, config.collector);
     if (!collector) return tl::unexpected(collector.error());
+    const io::TlsFiles files{{}, config.certificate_file, config.key_file};
     auto console = std::make_unique<RunningConsole>(runtime, std::move(config), supervisor, std::move(*collector));
+    if (const auto loaded = console->load_certificate(files); !loaded) return tl::unexpected(loaded.error());
     if (const auto begun = console->begin(); !begun) return tl::unexpected(begun.error());
     return console;
 }

@@ -119,7 +119,7 @@ base::Status set_relays(io::HostConfig& config, const std::vector<std::string>& 
     if (!relays) return tl::unexpected(relays.error());
     if (!ca_file.empty())
         if (const auto checked = io::check_tls_files({ca_file, {}, {}}); !checked)
-            return base::invalid("relays: " + checked.error().message);
+            return base::fail(checked.error().code, "relays: " + checked.error().message);
     config.relays = std::move(*relays);
     config.relay.ca_file = ca_file;
     return {};

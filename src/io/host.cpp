@@ -111,13 +111,16 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
     if (opened) {
         stack::Config stack = config.stack;
         if (telemetry_ != nullptr) stack.recorder = &telemetry_->recorder();
+        if (config.serve_relay) stack.quic.alpns.emplace_back(quic::kAddressDiscoveryAlpn);
         if (stack.mesh) {
             stack.mesh->statements = &share_->statements();
             stack.mesh->verified = &share_->verified();
         }
         stack_ = std::make_unique<stack::Stack>(stack, key, rng_, ledger_);
+        RelayLinksConfig relay = config.relay;
+        relay.health = &health_;
         relays_ = std::make_unique<NodeRelays>(
-            runtime_, key, ledger_, *stack_, config.relays, config.relay, relays_on_loopback(bound()),
+            runtime_, key, ledger_, *stack_, config.relays, std::move(relay), relays_on_loopback(bound()),
             NodeRelays::Way{[this](const auto& came) { take(came); }, [this] { touch(); }});
         if (config.serve_relay) opened = relays_->serve(bound());
         span.set("bind_addr", sockets_.front().udp->local().text());

@@ -16,6 +16,8 @@ base::SocketAddr ip_of(base::SocketAddr addr) {
     return addr;
 }
 
+constexpr base::EndpointId kSeenByRelay{};  // A relay proves no key.
+
 // Rule 1.
 bool is_inside(const base::SocketAddr& addr) {
     return addr.is_loopback() || is_private(addr);
@@ -39,6 +41,9 @@ std::string_view name(NatMapping mapping) {
 
 void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage) {
     if (!can_be_a_node(address) || is_relayed(address)) return;
+    // The relay may be this very peer, and one vantage point must not count as two. Nor does the relay tell of changes.
+    if (by != kSeenByRelay && !is_inside(address))
+        std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });
     const Observation word{by, address, vantage};
     const bool is_known = std::find(observations_.begin(), observations_.end(), word) != observations_.end();
     const bool is_of_two = std::any_of(observations_.begin(), observations_.end(), [&](const Observation& other) {

@@ -80,7 +80,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     streams_.release_held_back();
     acknowledge(packet, may_wait, now);
     if (rv != 0) fail(rv, now);
-    if (established_ && tls_ && !ending_) finish_tls(now);
+    if (established_ && tls_ && !ending_ && !tells_address()) finish_tls(now);
 }
 
 void Connection::acknowledge(const ReceivedPacket& packet, bool may_wait, base::TimePoint now) {
@@ -102,6 +102,7 @@ void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint 
 
 void Connection::expire(base::TimePoint now) {
     if (ending_) return;
+    if (const Armed over = telling_deadline(); over && *over <= now) return end_unanswered();
     const bool is_timer = expiry_ > last_stamp_;  // A PING that was asked for leaves an expiry at its own time.
     stir();
     const int rv = ngtcp2_conn_handle_expiry(conn_, stamp(now));
@@ -228,6 +229,7 @@ void Connection::announce() {
 }
 
 int Connection::on_handshake_completed() {
+    if (origin_ == Origin::incoming && tls_->alpn() == kAddressDiscoveryAlpn) return begin_telling_address();
     if (!announced_ && !admit_peer()) return NGTCP2_ERR_CALLBACK_FAILURE;
     established_ = true;
     may_send_.reset();
@@ -237,7 +239,7 @@ int Connection::on_handshake_completed() {
     dialing_.reset();
     ++shared_.counters.handshakes_completed;
     secret_ = tls_->export_secret();
-    has_extensions_ = tls_->has_extensions();
+    has_extensions_ = origin_ == Origin::outgoing && tls_->has_extensions();
     set_keep_alive();
     settle_early_data();
     if (!announced_) announce();

@@ -93,7 +93,7 @@ struct Accepting {
 };
 
 enum class Attempt : std::uint8_t { first, again };
-// address_discovery: the server is a relay, which only tells where it sees us, and proves no key.
+// address_discovery: the server is a relay, which only tells where it sees the client. Neither proves a key.
 enum class Purpose : std::uint8_t { peer, address_discovery };
 
 // What a dial needs; kept to start again with fewer candidates.
@@ -164,6 +164,10 @@ public:
     [[nodiscard]] ConnectionRef ref() const { return ref_; }
     [[nodiscard]] Origin origin() const { return origin_; }
     [[nodiscard]] bool established() const { return established_; }
+    // Incoming, for address discovery. Once it is established, it has done its work.
+    [[nodiscard]] bool tells_address() const {
+        return origin_ == Origin::incoming && purpose_ == Purpose::address_discovery;
+    }
     // Incoming: the handshake has followed the client to another host.
     [[nodiscard]] bool has_moved() const { return has_moved_; }
     [[nodiscard]] const base::SocketAddr& remote() const { return remote_; }
@@ -253,6 +257,13 @@ private:
     enum class Written : std::uint8_t { yes, not_now, never };
     Written write_frames(PacketBatch& batch, base::ByteView frames, std::span<const base::SocketAddr> to,
                          ngtcp2_tstamp ts);
+
+    // The server's side of address discovery.
+    int begin_telling_address();
+    void tell_address(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now);
+    void on_datagram_acknowledged();
+    void on_datagram_lost();
+    [[nodiscard]] Armed telling_deadline() const;
 
     // Ending.
     void fail(int rv, base::TimePoint now);
@@ -346,6 +357,7 @@ private:
     std::optional<Steering> steering_;
     std::vector<base::SocketAddr> also_;  // Tried besides remote_.
     Purpose purpose_ = Purpose::peer;
+    bool address_due_ = false;               // The client is to be told its address.
     bool has_extensions_ = false;            // Frames are translated.
     std::unique_ptr<Traversal> traversal_;   // Outgoing to an iroh endpoint, through a relay at first.
     std::optional<std::uint64_t> may_send_;  // Incoming, while remote_ is not validated: bytes.

@@ -143,7 +143,12 @@ struct Callbacks {
     }
 
     static int lost_datagram(ngtcp2_conn*, std::uint64_t, void* user) {
-        ++self(user).frames_lost_;
+        self(user).on_datagram_lost();
+        return 0;
+    }
+
+    static int ack_datagram(ngtcp2_conn*, std::uint64_t, void* user) {
+        self(user).on_datagram_acknowledged();
         return 0;
     }
 
@@ -246,6 +251,7 @@ ngtcp2_callbacks client_callbacks() {
 
 ngtcp2_callbacks server_callbacks() {
     ngtcp2_callbacks table = common_callbacks();
+    table.ack_datagram = Callbacks::ack_datagram;
     table.recv_client_initial = ngtcp2_crypto_recv_client_initial_cb;
     return table;
 }

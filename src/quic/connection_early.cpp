@@ -96,6 +96,8 @@ void Connection::collect_tickets() {
 // With the first early data: the connection is announced, for otherwise the data would have to wait for the end of the
 // handshake, and nothing would be gained. The key is that of the session that was resumed.
 int Connection::announce_early() {
+    if (origin_ == Origin::incoming && tls_ && tls_->alpn() == kAddressDiscoveryAlpn)
+        return NGTCP2_ERR_CALLBACK_FAILURE;
     if (established_ || announced_) return 0;
     if (origin_ != Origin::incoming || !tls_ || !admit_peer()) return NGTCP2_ERR_CALLBACK_FAILURE;
     early_data_ = EarlyData::accepted;

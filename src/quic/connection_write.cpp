@@ -88,6 +88,8 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     bool tries_also = ping && !also_.empty();
     if (tries_also) knock_at_relays(batch, ts);
     if (established_) traverse(batch, ts, now);
+    if (address_due_) tell_address(batch, ts, now);
+    if (ending_) return;
     bool more = true;
     for (int burst = 0; more && burst < kBurstsPerWrite; ++burst) {
         more = write_burst(batch, ts, now, tries_also);
@@ -277,7 +279,7 @@ bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
 
 Armed Connection::deadline(base::TimePoint now) const {
     if (ending_) return std::nullopt;
-    Armed due = traversal_ ? traversal_->next_deadline() : std::nullopt;
+    Armed due = traversal_ ? traversal_->next_deadline() : telling_deadline();
     due = base::earliest(due, base::earliest(ack_due_, echo_due_));
     if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_ - std::min(expiry_, ahead_))));
     if (!due || *due > now) return due;

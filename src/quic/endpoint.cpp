@@ -124,10 +124,10 @@ void Endpoint::shutdown(std::uint64_t code, std::string_view reason, base::TimeP
     impl_->shutdown(code, reason, now);
 }
 
-base::Result<ConnectionRef> Endpoint::discover_address(const base::SocketAddr& relay, base::TimePoint now) {
-    base::EndpointId nobody;  // It proves no key, so its address stands for it.
-    std::copy(relay.ip.begin(), relay.ip.end(), nobody.bytes.begin());
-    return impl_->connect(nobody, {relay}, kAddressDiscoveryAlpn, now, Purpose::address_discovery);
+base::Result<ConnectionRef> Endpoint::discover_address(const std::vector<base::SocketAddr>& relay,
+                                                       base::TimePoint now) {
+    const base::EndpointId nobody;  // A relay proves no key.
+    return impl_->connect(nobody, relay, kAddressDiscoveryAlpn, now, Purpose::address_discovery);
 }
 
 std::optional<base::SocketAddr> Endpoint::take_observed() {
@@ -177,6 +177,12 @@ std::optional<base::TimePoint> Endpoint::last_answered(ConnectionRef connection)
 
 std::vector<ConnectionRef> Endpoint::connections() const {
     return impl_->connections();
+}
+
+std::vector<ConnectionRef> Endpoint::connections_with(const base::EndpointId& peer) const {
+    std::vector<ConnectionRef> all = impl_->connections();
+    std::erase_if(all, [&](ConnectionRef ref) { return impl_->find(ref)->peer() != peer; });
+    return all;
 }
 
 const Counters& Endpoint::counters() const {

@@ -42,9 +42,9 @@ public:
     base::Result<ConnectionRef> connect(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                                         std::string_view alpn, base::TimePoint now);
 
-    // Asks a relay (QUIC address discovery) at which address it sees this endpoint. It tells each change while the
-    // connection lasts. Errors: as connect().
-    base::Result<ConnectionRef> discover_address(const base::SocketAddr& relay, base::TimePoint now);
+    // Asks a relay (QUIC address discovery) at which address it sees this endpoint. `relay` has the addresses at
+    // which it may answer that. Errors: as connect().
+    base::Result<ConnectionRef> discover_address(const std::vector<base::SocketAddr>& relay, base::TimePoint now);
     // What a relay has said since the last call.
     [[nodiscard]] std::optional<base::SocketAddr> take_observed();
     // Where this endpoint may be reached, best first: named to iroh endpoints to which only a relay leads.
@@ -127,6 +127,7 @@ public:
     // firewall lets its packets out, and none in.
     [[nodiscard]] std::optional<base::TimePoint> last_answered(ConnectionRef connection) const;
     [[nodiscard]] std::vector<ConnectionRef> connections() const;
+    [[nodiscard]] std::vector<ConnectionRef> connections_with(const base::EndpointId& peer) const;
     [[nodiscard]] const Counters& counters() const;
     [[nodiscard]] const base::EndpointId& id() const;
 

@@ -155,6 +155,10 @@ void Endpoint::Impl::deliver(ConnectionRef ref, const ReceivedPacket& packet, ba
     connection->receive(packet, now);
     const bool has_come = !was_established && connection->established() && connection->origin() == Origin::incoming;
     if (has_come) on_established(*connection, now);
+    if (has_come && connection->tells_address()) {
+        (void)unproven_.on_proven(ref, Proof::protocol);
+        connection->close(CloseCause::application_local, 0, "finished", now);
+    }
     if (connection->ended())
         retire(ref, now);
     else
@@ -257,7 +261,7 @@ void Endpoint::Impl::retire(ConnectionRef ref, base::TimePoint now) {
     if (ending.retry_dial && redial(*connection, now)) return;
     shared_.counters.handshakes_failed += connection->established() ? 0 : 1;
     Closed closed{ref, std::move(ending.reason)};
-    if (connection->origin() == Origin::incoming && !connection->announced()) {
+    if (connection->origin() == Origin::incoming && !connection->announced() && !connection->established()) {
         const ConnectionStats stats = connection->stats();
         closed.failed_handshake = FailedHandshake{stats.remote, stats.created};
     }

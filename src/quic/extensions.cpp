@@ -8,6 +8,7 @@ namespace grapevine::quic {
 namespace {
 
 constexpr std::uint64_t kInitialMaxPathId = 0x3e;
+constexpr std::uint64_t kAddressDiscovery = 0x9f81a176;
 constexpr std::uint64_t kNatTraversal = 0x3d7f91120401;
 
 constexpr std::array<std::uint8_t, 13> kNatTraversalParameters{
@@ -15,6 +16,8 @@ constexpr std::array<std::uint8_t, 13> kNatTraversalParameters{
     0xc0, 0x00, 0x3d, 0x7f, 0x91, 0x12, 0x04, 0x01, 1, kPeerAddressesMax};  // n0's NAT traversal
 constexpr std::array<std::uint8_t, 10> kAddressDiscoveryParameters{0xc0, 0x00, 0x00, 0x00, 0x9f,
                                                                    0x81, 0xa1, 0x76, 1,    1};  // We listen.
+constexpr std::array<std::uint8_t, 10> kAddressReportParameters{0xc0, 0x00, 0x00, 0x00, 0x9f,
+                                                                0x81, 0xa1, 0x76, 1,    0};  // We tell.
 
 enum Frame : std::uint64_t {
     kPadding = 0x00,
@@ -229,11 +232,30 @@ void put(base::Bytes& out, std::uint64_t value) {
     out[out.size() - bytes] |= static_cast<std::uint8_t>(form << 6U);
 }
 
+void put(base::Bytes& out, const base::SocketAddr& address) {
+    out.insert(out.end(), address.ip.begin(), address.ip.begin() + (address.family == base::IpFamily::v4 ? 4 : 16));
+    out.push_back(static_cast<std::uint8_t>(address.port >> 8U));
+    out.push_back(static_cast<std::uint8_t>(address.port));
+}
+
 }  // namespace
 
 base::ByteView extension_parameters(OfferedExtensions extensions) {
     if (extensions == OfferedExtensions::nat_traversal) return kNatTraversalParameters;
+    if (extensions == OfferedExtensions::address_reports) return kAddressReportParameters;
     return kAddressDiscoveryParameters;
+}
+
+bool asks_for_address(base::ByteView parameters) {
+    FrameReader in(parameters);
+    while (in.good() && !in.at_end()) {
+        const std::uint64_t id = in.number();
+        const base::ByteView value = in.take(in.number());
+        if (id != kAddressDiscovery) continue;
+        const std::uint64_t role = FrameReader(value).number();
+        return role == 1 || role == 2;  // It listens; it listens and tells.
+    }
+    return false;
 }
 
 bool allows_nat_traversal(base::ByteView parameters) {
@@ -279,10 +301,16 @@ base::Bytes reach_out_frames(std::uint64_t round, std::span<const base::SocketAd
         const bool is_v4 = address.family == base::IpFamily::v4;
         put(out, is_v4 ? kReachOutIpv4 : kReachOutIpv6);
         put(out, round);
-        out.insert(out.end(), address.ip.begin(), address.ip.begin() + (is_v4 ? 4 : 16));
-        out.push_back(static_cast<std::uint8_t>(address.port >> 8U));
-        out.push_back(static_cast<std::uint8_t>(address.port));
+        put(out, address);
     }
+    return out;
+}
+
+base::Bytes observed_address_frame(const base::SocketAddr& address) {
+    base::Bytes out;
+    put(out, address.family == base::IpFamily::v4 ? kObservedIpv4 : kObservedIpv6);
+    put(out, 0);  // Its sequence number.
+    put(out, address);
     return out;
 }
 

@@ -1,13 +1,14 @@
 #pragma once
 
-// What of iroh's extensions to QUIC a client needs to get from a relay to a direct path: ngtcp2 knows none of them, so
+// What of iroh's extensions to QUIC it takes to get from a relay to a direct path: ngtcp2 knows none of them, so
 // this stands between it and the wire.
 //
 //  - Multipath (draft-ietf-quic-multipath-21), of which we only have path 0: we allow no other (initial_max_path_id 0).
 //    Its packets are those of plain QUIC. Only some frames have another form, and are translated back.
 //  - n0's NAT traversal, which iroh speaks only together with multipath. The server tells its addresses (ADD_ADDRESS).
 //    The client names its own (REACH_OUT), to which the server then sends, and so opens its NAT.
-//  - QUIC address discovery (draft-ietf-quic-address-discovery): a relay tells at which address it sees us.
+//  - QUIC address discovery (draft-ietf-quic-address-discovery): a relay tells at which address it sees a client.
+//    Of this one we have both sides.
 //
 // Rules
 //  1. Every number is a QUIC varint (RFC 9000 section 16), and frame types have their shortest form.
@@ -28,13 +29,15 @@ namespace grapevine::quic {
 inline constexpr std::size_t kPeerAddressesMax = 32;     // Those of one peer; we tell it that we take so many.
 inline constexpr std::size_t kReachOutAddressesMax = 8;  // Of ours in one round: they share a packet.
 
-// Which extensions a client offers.
-enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery };
+// Which extensions a client offers; the last one is a server's.
+enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery, address_reports };
 
 // Transport parameters to append to ngtcp2's.
 [[nodiscard]] base::ByteView extension_parameters(OfferedExtensions extensions);
 // Whether a server's transport parameters have all that NAT traversal takes.
 [[nodiscard]] bool allows_nat_traversal(base::ByteView parameters);
+// Whether a client's transport parameters ask for its address.
+[[nodiscard]] bool asks_for_address(base::ByteView parameters);
 
 // What frames said that ngtcp2 does not know.
 struct ExtensionNews {
@@ -53,6 +56,8 @@ void translate_frames(std::span<std::uint8_t> packet, ExtensionNews& news);
 
 // REACH_OUT frames back to back. Rounds begin with 1; a later one replaces those before.
 [[nodiscard]] base::Bytes reach_out_frames(std::uint64_t round, std::span<const base::SocketAddr> addresses);
+// The first and only OBSERVED_ADDRESS of a connection.
+[[nodiscard]] base::Bytes observed_address_frame(const base::SocketAddr& address);
 // ngtcp2 writes no frames but its own, so ours travel as a DATAGRAM frame (RFC 9221) until the packet is encrypted.
 // This takes the head of the last such frame away, and leaves its content as frames. False: they are not in the packet.
 bool unwrap_frames(std::span<std::uint8_t> packet, base::ByteView frames);

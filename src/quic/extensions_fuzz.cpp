@@ -6,6 +6,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace grapevine;
     static_cast<void>(quic::allows_nat_traversal({data, size}));
+    static_cast<void>(quic::asks_for_address({data, size}));
     base::Bytes packet(data, data + size);
     quic::ExtensionNews news;
     quic::translate_frames(packet, news);

@@ -18,10 +18,14 @@
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 
+struct gnutls_certificate_credentials_st;
+
 namespace grapevine::quic {
 
 // Of relays that tell at which address they see a client (QUIC address discovery), by iroh's name for it.
+// An endpoint with this among Config::alpns answers by itself, to anybody (connection_discovery.cpp).
 inline constexpr std::string_view kAddressDiscoveryAlpn = "/iroh-qad/0";
+inline constexpr std::uint16_t kAddressDiscoveryPort = 7842;  // iroh's default.
 
 // A connection of this endpoint. Never reused, so a late holder finds nothing instead of somebody else's connection.
 struct ConnectionRef {
@@ -219,6 +223,9 @@ struct Config {
     std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
     // The host whose budgets a peer at this address uses (base/strangers.hpp). Empty: that of the address itself.
     std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
+    // For an endpoint that serves address discovery alone: an X.509 chain and its key, which iroh wants to see there in
+    // place of a raw key. It outlives the endpoint.
+    gnutls_certificate_credentials_st* certificate = nullptr;
     Limits limits;
 };
 

@@ -21,7 +21,7 @@ struct Shared {
         : config(config_in),
           self(key.id()),
           secrets(key, rng),
-          tls(key, config.alpns, config.zero_rtt ? Resumption::on : Resumption::off),
+          tls(key, config.alpns, config.zero_rtt ? Resumption::on : Resumption::off, config.certificate),
           events(config.limits.events_max),
           ledger(ledger_in) {}
 

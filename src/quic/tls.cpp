@@ -65,9 +65,9 @@ gnutls_certificate_credentials_t make_credentials(base::SecretKey& key) {
     return credentials;
 }
 
-gnutls_priority_t make_priority() {
+gnutls_priority_t make_priority(const char* text) {
     gnutls_priority_t priority = nullptr;
-    GRAPEVINE_ASSERT(gnutls_priority_init(&priority, kPriority, nullptr) == 0, "GnuTLS lacks an algorithm");
+    GRAPEVINE_ASSERT(gnutls_priority_init(&priority, text, nullptr) == 0, "GnuTLS lacks an algorithm");
     return priority;
 }
 
@@ -78,8 +78,13 @@ base::Status tls_status(int rv, const char* what) {
 
 }  // namespace
 
-TlsContext::TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption)
-    : key_(key), credentials_(make_credentials(key_)), priority_(make_priority()), resumption_(resumption) {
+TlsContext::TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption,
+                       gnutls_certificate_credentials_t certificate)
+    : key_(key),
+      credentials_(make_credentials(key_)),
+      certificate_(certificate),
+      priority_(make_priority(certificate != nullptr ? kAnyCertificate : kPriority)),
+      resumption_(resumption) {
     for (const std::string& alpn : alpns)
         if (!alpn.empty() && alpn.size() <= kAlpnBytesMax && alpns_.size() < kAlpnsMax) alpns_.push_back(alpn);
     gnutls_certificate_set_verify_function(credentials_.get(), TlsSession::verify_peer);
@@ -161,8 +166,10 @@ bool TlsSession::resume(base::ByteView session_data) {
 
 base::Status TlsSession::start_server(const TlsContext& context, ngtcp2_conn* conn, IssuedTickets& issued) {
     auto status = start(context, conn, GNUTLS_SERVER);
+    const bool tells_addresses = std::ranges::count(context.alpns(), kAddressDiscoveryAlpn) > 0;
+    if (status && tells_addresses) status = offer(OfferedExtensions::address_reports);
     if (!status) return status;
-    if (ngtcp2_crypto_gnutls_configure_server_session(session_) != 0)
+    if (!tells_addresses && ngtcp2_crypto_gnutls_configure_server_session(session_) != 0)
         return base::fail("TLS: the QUIC glue refused the session");
     gnutls_certificate_server_set_request(session_, GNUTLS_CERT_REQUIRE);
     if (context_ != nullptr) {

@@ -10,8 +10,9 @@
 // - Resumption only if Resumption::on. After it there is no certificate on the wire: the peer's key is the one of the
 //   session that is resumed, which GnuTLS keeps in its session data and, sealed, in its tickets; it must pass the same
 //   checks. Early data needs a ticket that was not used before (tickets.hpp).
-// - A relay that is asked for our address shows an X.509 certificate, which is not checked: its answer is hearsay, like
-//   that of any peer, and would be no better with a certificate, since the network can change our address, too.
+// - A relay that is asked for our address shows an X.509 certificate or a raw key. Neither is checked: its answer is
+//   hearsay, like that of any peer, and would be no better with a certificate, since the network can change our
+//   address, too. The client shows no key there.
 // - With Resumption::off no tickets are given, and those of a peer that sends them are read over.
 
 #include <array>
@@ -52,12 +53,15 @@ struct ReplayFilter {
 // that seals its tickets, which is drawn anew by every process.
 class TlsContext {
 public:
-    // `alpns`: at most kAlpnsMax, each 1 to kAlpnBytesMax bytes; others are left out.
-    TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption);
+    // `alpns`: at most kAlpnsMax, each 1 to kAlpnBytesMax bytes; others are left out. `certificate`: see Config.
+    TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption,
+               gnutls_certificate_credentials_t certificate = nullptr);
     ~TlsContext();
     TlsContext(const TlsContext&) = delete;
     TlsContext& operator=(const TlsContext&) = delete;
-    [[nodiscard]] gnutls_certificate_credentials_t credentials() const { return credentials_.get(); }
+    [[nodiscard]] gnutls_certificate_credentials_t credentials() const {
+        return certificate_ != nullptr ? certificate_ : credentials_.get();
+    }
     [[nodiscard]] gnutls_priority_t priority() const { return priority_.get(); }
     [[nodiscard]] const std::vector<std::string>& alpns() const { return alpns_; }
     [[nodiscard]] Resumption resumption() const { return resumption_; }
@@ -81,12 +85,18 @@ private:
     std::vector<std::string> alpns_;
     base::SecretKey key_;
     Credentials credentials_;
+    gnutls_certificate_credentials_t certificate_;
     Priority priority_;
     const Resumption resumption_;
     gnutls_datum_t ticket_key_{};
     std::unique_ptr<ReplayFilter> replay_filter_ = std::make_unique<ReplayFilter>();
     AntiReplay anti_replay_;
 };
+
+// GnuTLS's priorities for address discovery: TLS 1.3, with either kind of certificate for the server.
+inline constexpr const char* kAnyCertificate =
+    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CTYPE-ALL:+CTYPE-CLI-X509:+CTYPE-SRV-X509:+CTYPE-SRV-RAWPK:%DISABLE_TLS13_COMPAT_"
+    "MODE";
 
 // Which key must answer, and which did.
 struct PeerCheck {

@@ -1,4 +1,4 @@
-// Sessions of clients that offer extensions. ngtcp2's own glue between GnuTLS and QUIC sends only transport parameters
+// Sessions that offer extensions. ngtcp2's own glue between GnuTLS and QUIC sends only transport parameters
 // that ngtcp2 knows, so here is another one. RFC 9001 section 4 has what goes over between the two.
 
 #include <array>
@@ -10,9 +10,11 @@
 namespace grapevine::quic {
 namespace {
 
-constexpr const char* kAnyServer = "NORMAL:-VERS-ALL:+VERS-TLS1.3:%DISABLE_TLS13_COMPAT_MODE";
 constexpr unsigned kInHellos = GNUTLS_EXT_FLAG_TLS | GNUTLS_EXT_FLAG_CLIENT_HELLO | GNUTLS_EXT_FLAG_EE;
 constexpr std::size_t kOwnParametersMax = 256;
+// max_datagram_frame_size 63. ngtcp2 writes the client's address as a DATAGRAM frame (extensions.hpp), which iroh's
+// client does not allow. The client never sees that frame, so ngtcp2 is told that it does.
+constexpr std::array<std::uint8_t, 3> kTakesDatagrams{0x20, 1, 63};
 
 ngtcp2_conn* connection_of(gnutls_session_t session) {
     auto* ref = static_cast<ngtcp2_crypto_conn_ref*>(gnutls_session_get_ptr(session));
@@ -40,7 +42,7 @@ base::Status TlsSession::offer(OfferedExtensions extensions) {
 base::Status TlsSession::accept_any_certificate() {
     check_.seen = check_.expected;
     int rv = gnutls_certificate_allocate_credentials(&no_credentials_);
-    if (rv == 0) rv = gnutls_priority_set_direct(session_, kAnyServer, nullptr);
+    if (rv == 0) rv = gnutls_priority_set_direct(session_, kAnyCertificate, nullptr);
     if (rv == 0) rv = gnutls_credentials_set(session_, GNUTLS_CRD_CERTIFICATE, no_credentials_);
     if (rv == 0) return {};
     return base::fail(std::string("TLS: address discovery: ") + gnutls_strerror(rv));
@@ -80,17 +82,32 @@ int TlsSession::write_parameters(gnutls_session_t session, gnutls_buffer_t out) 
     const ngtcp2_ssize bytes =
         ngtcp2_conn_encode_local_transport_params(connection_of(session), own.data(), own.size());
     if (bytes < 0) return -1;
-    const base::ByteView more = extension_parameters(*self_of(session).offered_);
+    const TlsSession& self = self_of(session);
+    base::ByteView more = extension_parameters(*self.offered_);
+    if (self.offered_ == OfferedExtensions::address_reports) {
+        // The protocol is chosen by now, and the request for the client's key comes after these parameters.
+        if (self.alpn() == kAddressDiscoveryAlpn)
+            gnutls_certificate_server_set_request(session, GNUTLS_CERT_IGNORE);
+        else
+            more = {};
+    }
     return gnutls_buffer_append_data(out, own.data(), static_cast<std::size_t>(bytes)) == 0 &&
-                   gnutls_buffer_append_data(out, more.data(), more.size()) == 0
+                   (more.empty() || gnutls_buffer_append_data(out, more.data(), more.size()) == 0)
                ? 0
                : -1;
 }
 
 int TlsSession::read_parameters(gnutls_session_t session, const unsigned char* data, std::size_t bytes) {
     TlsSession& self = self_of(session);
-    self.has_extensions_ = self.offered_ == OfferedExtensions::address_discovery || allows_nat_traversal({data, bytes});
-    const int rv = ngtcp2_conn_decode_and_set_remote_transport_params(self.conn_, data, bytes);
+    if (self.offered_ == OfferedExtensions::address_reports)
+        self.has_extensions_ = asks_for_address({data, bytes});
+    else
+        self.has_extensions_ =
+            self.offered_ == OfferedExtensions::address_discovery || allows_nat_traversal({data, bytes});
+    base::Bytes all(data, data + bytes);
+    if (self.offered_ == OfferedExtensions::address_reports && self.alpn() == kAddressDiscoveryAlpn)
+        all.insert(all.end(), kTakesDatagrams.begin(), kTakesDatagrams.end());
+    const int rv = ngtcp2_conn_decode_and_set_remote_transport_params(self.conn_, all.data(), all.size());
     if (rv != 0) ngtcp2_conn_set_tls_error(self.conn_, rv);
     return rv == 0 ? 0 : -1;
 }

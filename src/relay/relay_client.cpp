@@ -59,6 +59,7 @@ RelayClient::RelayClient(const wire::RelayUrl& url, RelayClientConfig config, co
 
 void RelayClient::put(std::span<std::uint8_t> input, base::TimePoint now) {
     now_ = heard_ = now;
+    unanswered_ = 0;
     if (state_ == State::upgrading)
         head_.insert(head_.end(), input.begin(), input.end());
     else
@@ -85,10 +86,10 @@ std::optional<RelayClientEvent> RelayClient::next() {
 
 std::optional<RelayClientEvent> RelayClient::finish_upgrade() {
     const auto head = parse_http_head(base::as_text(head_));
-    if (!head) return fail(head.error().message);
+    if (!head) return refused(head.error().message);
     if (!*head) return std::nullopt;
     const auto version = check_upgrade_answer(**head, nonce_, config_.versions);
-    if (!version) return fail(version.error().message);
+    if (!version) return is_gateway_error(**head) ? fail(version.error().message) : refused(version.error().message);
     version_ = *version;
     state_ = State::proving;
     reader_.put(std::span<std::uint8_t>(head_).subspan((*head)->bytes));
@@ -124,8 +125,12 @@ std::optional<RelayClientEvent> RelayClient::take_greeting(const wire::RelayFram
         write(wire::RelayClientAuth{key_.id(), key_.sign(wire::relay_challenge_message(*challenge, url))});
         return std::nullopt;
     }
-    if (const auto* denied = std::get_if<wire::RelayDenied>(&frame))
-        return fail("denies access: " + base::printable(denied->reason, kReasonMax));
+    if (const auto* denied = std::get_if<wire::RelayDenied>(&frame)) {
+        std::string why = "denies access: " + base::printable(denied->reason, kReasonMax);
+        if (version_ == wire::RelayVersion::v3 && denied->reason.find("signature") != std::string_view::npos)
+            why += "; start the relay with --url " + base::printable(canonical_url_, kReasonMax);
+        return refused(std::move(why));
+    }
     if (!std::holds_alternative<wire::RelayConfirmed>(frame)) return fail("sends something before it accepted us");
     state_ = State::accepted;
     ping();
@@ -182,7 +187,12 @@ std::optional<RelayClientEvent> RelayClient::finish_ping() {
 
 RelayClientEvent RelayClient::fail(std::string why) {
     state_ = State::failed;
-    return RelayFailed{std::move(why)};
+    return RelayFailed{std::move(why), ping_ ? now_ - std::max(ping_->sent, heard_) : base::Duration(0)};
+}
+
+RelayClientEvent RelayClient::refused(std::string why) {
+    state_ = State::failed;
+    return RelayFailed{std::move(why), base::Duration(0), true};
 }
 
 std::optional<base::TimePoint> RelayClient::next_deadline() const {
@@ -215,6 +225,15 @@ void RelayClient::check(base::TimePoint now) {
     if (!ping_) ping();
     const base::Duration three = round_trip_ ? 3 * *round_trip_ : config_.pong_timeout;
     ping_->timeout = std::clamp(three, std::min(kCheckMin, config_.pong_timeout), config_.pong_timeout);
+}
+
+bool RelayClient::note_sent(base::TimePoint now) {
+    if (state_ != State::accepted || ping_) return false;
+    if (unanswered_++ == 0) unanswered_since_ = now;
+    if (unanswered_ < kUnansweredSends || now - unanswered_since_ < kUnansweredFor) return false;
+    now_ = now;
+    ping();
+    return true;
 }
 
 void RelayClient::ping() {
@@ -291,9 +310,11 @@ void RelayClient::sent(std::size_t bytes) {
     written_ = 0;
 }
 
-base::Duration RelayBackoff::next(base::Rng& rng) {
+base::Duration RelayBackoff::next(base::Rng& rng, Failure failure) {
+    step_ = std::min(step_, failure == Failure::away ? std::clamp(waited_ / kAwayShare, kAwayMin, kLast) : kLast);
     const base::Duration wait = rng.between(step_ / 2, step_);
-    step_ = std::min(2 * step_, kLast);
+    step_ *= 2;
+    waited_ += wait;
     return wait;
 }
 

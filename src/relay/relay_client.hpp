@@ -15,6 +15,8 @@
 //  5. What a relay must not send ends the connection, with an error that says what it was.
 //  6. With each ping goes a datagram to ourselves. If it comes back from somebody else, or neither it nor any other
 //     datagram comes until the pong is due, the relay is of no use, though it answers, and the connection is over.
+//  7. A ping also goes out when the relay has been silent for kUnansweredFor, though kUnansweredSends datagrams were
+//     sent meanwhile. So a relay that is in use is missed after seconds, and an idle one costs no more.
 
 #include <array>
 #include <cstddef>
@@ -49,8 +51,10 @@ struct RelayAccepted {};  // Datagrams may be sent now.
 struct RelayAnswered {    // A ping, in every way that it has to.
     base::Duration round_trip{};
 };
-struct RelayFailed {  // The last event.
-    std::string why;  // "no pong within 5 s": the caller knows which relay it was.
+struct RelayFailed {           // The last event.
+    std::string why;           // "no pong within 5 s": the caller knows which relay it was.
+    base::Duration silence{};  // For how long an answer has been missing.
+    bool is_refusal = false;   // Somebody answered the request, and would answer the next one in the same way.
 };
 // Views are valid until next() is called again.
 using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, RelayAnswered, wire::RelayPeerGone,
@@ -69,6 +73,9 @@ std::uint64_t datagrams_in(const wire::RelayDatagrams& batch);
 
 class RelayClient {
 public:
+    static constexpr base::Duration kUnansweredFor = std::chrono::seconds(1);
+    static constexpr std::size_t kUnansweredSends = 4;
+
     // For a connection that is open. `key` and `rng`, which must be seeded by true randomness, outlive the client.
     RelayClient(const wire::RelayUrl& url, RelayClientConfig config, const base::SecretKey& key, base::Rng& rng,
                 base::TimePoint now);
@@ -81,6 +88,8 @@ public:
 
     // Once accepted; before, datagrams are dropped.
     void send(const wire::RelayDatagrams& datagrams);
+    // Rule 7, for each send(). True: a ping went out, so next_deadline() has changed.
+    [[nodiscard]] bool note_sent(base::TimePoint now);
     // Rule 3.
     void check(base::TimePoint now);
 
@@ -109,6 +118,7 @@ private:
     std::optional<RelayClientEvent> take_datagrams(const wire::RelayDatagrams& datagrams);
     std::optional<RelayClientEvent> finish_ping();
     RelayClientEvent fail(std::string why);
+    RelayClientEvent refused(std::string why);
     void write(const wire::RelayFrame& frame);
     void write_datagrams(const wire::RelayDatagrams& datagrams);
     void ping();
@@ -127,7 +137,9 @@ private:
     base::TimePoint heard_;      // When the relay sent something last.
     base::TimePoint next_ping_;  // Before the client is accepted: the end of its patience.
     std::optional<Ping> ping_;
-    bool displaced_ = false;  // Another connection gets what is for our key.
+    std::size_t unanswered_ = 0;        // Rule 7: sends since `heard_`,
+    base::TimePoint unanswered_since_;  // and when the first one was.
+    bool displaced_ = false;            // Another connection gets what is for our key.
     std::optional<base::Duration> round_trip_;
     std::optional<std::string> failure_;  // Not told yet.
     base::Bytes head_;                    // Of the answer to the upgrade, and what came with it.
@@ -137,16 +149,26 @@ private:
     RelayClientCounters counters_;
 };
 
-// How long to wait before the next attempt: 10 ms, doubling up to 16 s, of which half is random.
+// The time from one attempt to the next: 10 ms, doubling up to a ceiling. Half of it is random, so that the clients of
+// one relay do not come back at the same moment.
+//
+// An attempt at a relay that is away costs one TCP packet, so the ceiling is kAwayMin: a thousand clients send 700
+// packets a second. In a long outage the ceiling is a kAwayShare-th of the outage, up to kLast. An attempt that is
+// refused may cost both sides a TLS handshake, and has kLast as its ceiling from the start.
 class RelayBackoff {
 public:
     static constexpr base::Duration kFirst = std::chrono::milliseconds(10);
+    static constexpr base::Duration kAwayMin = std::chrono::seconds(2);
+    static constexpr int kAwayShare = 60;
     static constexpr base::Duration kLast = std::chrono::seconds(16);
-    base::Duration next(base::Rng& rng);
-    void reset() { step_ = kFirst; }
+
+    enum class Failure : std::uint8_t { away, refused };
+    base::Duration next(base::Rng& rng, Failure failure);
+    void reset() { *this = {}; }
 
 private:
     base::Duration step_ = kFirst;
+    base::Duration waited_{};
 };
 
 }  // namespace grapevine::relay

@@ -1,5 +1,8 @@
 #include "relay/relay_client.hpp"
 
+#include <algorithm>
+#include <vector>
+
 #include <gtest/gtest.h>
 
 #include "relay/relay_testing.hpp"
@@ -23,7 +26,8 @@ TEST(RelayClientTest, ProvesItsKeyInBothVersions) {
     RelayClientConfig strict;
     strict.versions = ClientVersions::only_v3;
     EXPECT_EQ(other.connect(1, strict).failure,
-              "denies access: the signature does not fit the key, the challenge and the relay's URL");
+              "denies access: the signature does not fit the key, the challenge and the relay's URL; start the "
+              "relay with --url http://127.0.0.1:3340/");
     EXPECT_TRUE(other.connect(1).accepted) << "by a URL that the relay does not know, in version 2";
 }
 
@@ -201,18 +205,56 @@ TEST(RelayClientTest, WhatWaitsForTheSocketIsLimited) {
 }
 
 TEST(RelayClientTest, WaitsGrowAndAreRandom) {
+    constexpr auto kRefused = RelayBackoff::Failure::refused;
     RelayBackoff backoff;
     base::Rng rng(3);
-    const base::Duration first = backoff.next(rng);
+    const base::Duration first = backoff.next(rng, kRefused);
     EXPECT_GE(first, 5ms);
     EXPECT_LE(first, 10ms);
     for (int i = 0; i < 20; ++i)
-        backoff.next(rng);
-    const base::Duration last = backoff.next(rng);
+        backoff.next(rng, kRefused);
+    const base::Duration last = backoff.next(rng, kRefused);
     EXPECT_GE(last, 8s);
     EXPECT_LE(last, 16s);
     backoff.reset();
-    EXPECT_LE(backoff.next(rng), 10ms);
+    EXPECT_LE(backoff.next(rng, kRefused), 10ms);
+}
+
+// When each of a thousand clients tries first after an outage, counted from its end.
+std::vector<base::Duration> comebacks_after(base::Duration outage) {
+    base::Rng rng(3);
+    std::vector<base::Duration> all;
+    for (int client = 0; client < 1000; ++client) {
+        RelayBackoff backoff;
+        base::Duration at{};
+        while (at < outage)
+            at += backoff.next(rng, RelayBackoff::Failure::away);
+        all.push_back(at - outage);
+    }
+    std::sort(all.begin(), all.end());
+    return all;
+}
+
+TEST(RelayClientTest, ClientsOfARelayThatWasAwayComeBackSoonAndNotAtOnce) {
+    const auto soon = comebacks_after(30s);
+    EXPECT_LE(soon.back(), 2s);
+    for (std::size_t i = 100; i < soon.size(); ++i)
+        EXPECT_GT(soon[i] - soon[i - 100], 100ms) << "fewer than a thousand a second";
+    const auto later = comebacks_after(1h);
+    EXPECT_GT(later.back(), 8s) << "a relay that is gone for good costs little";
+    EXPECT_LE(later.back(), 16s);
+}
+
+TEST(RelayClientTest, ARelayThatIsSilentWhileWeSendIsPingedEarly) {  // Rule 7.
+    MemoryRelay relay;
+    RelayClient& client = relay.connect(1).client;
+    const base::TimePoint start = *client.next_deadline() - RelayClientConfig{}.ping_interval;
+    for (const base::Duration after : {0ms, 100ms, 200ms, 300ms})
+        EXPECT_FALSE(client.note_sent(start + after));
+    EXPECT_TRUE(client.note_sent(start + 1s));
+    EXPECT_EQ(client.next_deadline(), start + 6s);
+    client.on_deadline(start + 6s);
+    EXPECT_EQ(std::get<RelayFailed>(*client.next()).silence, 5s);
 }
 
 }  // namespace

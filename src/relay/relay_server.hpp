@@ -81,6 +81,8 @@ struct RelayServerConfig {
 
 struct RelayServerCounters {
     std::uint64_t connections = 0, accepted = 0, denied = 0;
+    std::uint64_t wrong_signatures = 0;   // Of version 3, among `denied`: the client may know the relay by another URL.
+    std::uint64_t lost_upgrades = 0;      // Among `greetings_failed`: see has_lost_upgrade().
     std::uint64_t greetings_failed = 0;   // Too late, broken, or no relay client.
     std::uint64_t greetings_dropped = 0;  // Rule 4: made room.
     std::uint64_t refused_full = 0;       // Beyond clients_max.
@@ -98,6 +100,13 @@ struct RelayServerCounters {
         0;  // That a peer is gone: beyond kRecipientsMax, or of a client that does not read.
 };
 
+// What /healthz and /metrics say of the certificate that the owner serves.
+struct ServedCertificateState {
+    base::WallTime ends;
+    bool is_near_end = false;
+    bool is_invalid = false;  // Clients refuse it.
+};
+
 class RelayServer {
 public:
     static constexpr std::size_t kGreetingMax = 256;
@@ -108,7 +117,8 @@ public:
     RelayServer(const RelayServer&) = delete;
     RelayServer& operator=(const RelayServer&) = delete;
 
-    // In place of RelayServerConfig::urls, for clients that come from now on.
+    // In place of RelayServerConfig::urls, for clients that come from now on. If those were empty, these count as
+    // guesses: a client that offers version 2 gets that, because a reverse proxy hides which URL the client uses.
     void set_urls(const std::vector<wire::RelayUrl>& urls);
 
     // A connection that is open; nothing if there are too many. Rule 9: until those that make room are disconnected,
@@ -151,6 +161,7 @@ public:
 
     // Tells all clients to come back, spread over some time, and ends their connections.
     void restart(base::TimePoint now);
+    void set_certificate(const ServedCertificateState& state) { certificate_ = state; }
     void set_access(RelayAccess access) { config_.access = std::move(access); }
 
     [[nodiscard]] std::size_t connections() const { return connections_; }
@@ -178,6 +189,7 @@ private:
 
     [[nodiscard]] Client* find(RelayClientRef ref) const;
     Client* active(const base::EndpointId& id);
+    [[nodiscard]] std::string health_answer() const;
     [[nodiscard]] OffersV3 offers_v3(const HttpHead& request) const;
     static void leave(Client& client);
     static void enter(Line& line, Client& client, base::TimePoint now);
@@ -221,6 +233,7 @@ private:
 
     RelayServerConfig config_;
     std::vector<KnownUrl> urls_;
+    std::optional<ServedCertificateState> certificate_;
     base::Rng rng_;
     base::TimePoint now_;
     struct Hash {

@@ -55,10 +55,20 @@ void RelayServer::answer(Client& client, std::string_view text) {
 
 OffersV3 RelayServer::offers_v3(const HttpHead& request) const {
     if (urls_.empty()) return OffersV3::no;
+    if (config_.urls.empty()) return OffersV3::without_v2;
     const auto used = wire::RelayUrl::parse("http://" + std::string(request.field("host")));
     const std::string host = used ? authority_of(wire::relay_place({wire::canonical_relay_url(*used)})) : std::string();
     const bool known = std::any_of(urls_.begin(), urls_.end(), [&](const KnownUrl& url) { return url.host == host; });
     return known ? OffersV3::yes : OffersV3::without_v2;
+}
+
+std::string RelayServer::health_answer() const {
+    if (certificate_ && certificate_->is_invalid)
+        return http_answer("503 Service Unavailable", kPlainText,
+                           "certificate_expiring: the certificate has expired, or is not valid yet\n");
+    const bool warns = certificate_ && certificate_->is_near_end;
+    return http_answer("200 OK", kPlainText,
+                       warns ? "ok\ncertificate_expiring: the certificate is near its end\n" : "ok\n");
 }
 
 void RelayServer::take_request(Client& client, const HttpHead& head) {
@@ -66,7 +76,7 @@ void RelayServer::take_request(Client& client, const HttpHead& head) {
     if (head.first != "GET") return answer(client, http_answer("405 Method Not Allowed", "Allow: GET\r\n", {}));
     if (path.ends_with("/ping")) return answer(client, http_answer("200 OK", "Access-Control-Allow-Origin: *\r\n", {}));
     if (path.ends_with("/generate_204")) return answer(client, captive_answer(head));
-    if (path == "/healthz") return answer(client, http_answer("200 OK", kPlainText, "ok\n"));
+    if (path == "/healthz") return answer(client, health_answer());
     if (path == "/metrics") return answer(client, http_answer("200 OK", kMetricsType, metrics()));
     if (path == "/robots.txt") return answer(client, http_answer("200 OK", kPlainText, "User-agent: *\nDisallow: /\n"));
     if (path == "/" || path == "/index.html")
@@ -78,6 +88,7 @@ void RelayServer::take_request(Client& client, const HttpHead& head) {
         upgrade = {http_answer("400 Bad Request", kPlainText, "no bytes may follow the request\n")};
     if (!upgrade.version) {
         ++counters_.greetings_failed;
+        if (has_lost_upgrade(head)) ++counters_.lost_upgrades;
         return answer(client, upgrade.text);
     }
     greeting.version = *upgrade.version;
@@ -101,6 +112,7 @@ void RelayServer::take_proof(Client& client, base::ByteView bytes) {
     };
     const bool proven =
         greeting.version == wire::RelayVersion::v2 ? proves({}) : std::any_of(urls_.begin(), urls_.end(), proves);
+    if (!proven && greeting.version == wire::RelayVersion::v3) ++counters_.wrong_signatures;
     if (!proven) return deny(client, "the signature does not fit the key, the challenge and the relay's URL");
     client.id = auth->id;
     judge(client);
@@ -172,6 +184,12 @@ std::string RelayServer::metrics() const {
     line("gauge", "clients", "Keys with a connection.", by_id_.size());
     line("gauge", "queued_bytes", "Bytes that wait for clients that read slowly.", queued_bytes_);
     line("gauge", "unfinished_bytes", "Memory for messages of which only a part came.", unfinished_bytes_);
+    if (certificate_) {
+        line("gauge", "certificate_expiry_timestamp_seconds", "When the certificate expires, in Unix time.",
+             certificate_->ends.unix_ms / 1000);
+        line("gauge", "certificate_expiring", "1: the certificate is near its end, or not valid.",
+             certificate_->is_near_end || certificate_->is_invalid ? 1 : 0);
+    }
     line("counter", "connections_accepted", "Connections that began.", c.connections);
     line("counter", "clients_accepted", "Clients that proved their key and may use the relay.", c.accepted);
     line("counter", "clients_denied", "Clients that may not use the relay, or did not prove their key.", c.denied);

@@ -16,6 +16,21 @@ std::string accept_value(std::string_view key) {
     return base::base64_encode(sha1(base::as_bytes(std::string(key) + std::string(kAcceptSuffix))));
 }
 
+// What an answer other than 101 means. Its status is the only hint at who has answered.
+std::string refusal_of(const HttpHead& answer) {
+    const std::string_view code = answer.second;
+    const std::string status = base::printable(code) + ' ' + base::printable(answer.third);
+    if (code.starts_with('3')) {
+        const std::string_view location = answer.field("location");  // Its query may differ each time.
+        return "redirects to '" + base::printable(location.substr(0, location.find('?'))) +
+               "', as a captive portal does (" + status + "): log in there, or correct the relay's URL";
+    }
+    if (code.starts_with('2') || code == "511")
+        return "answers with a web page, as a captive portal does (" + status + "): log in, or correct the relay's URL";
+    if (is_gateway_error(answer)) return "a reverse proxy answers " + status + ": the relay behind it does not answer";
+    return "refuses the connection: " + status + (code == "400" ? "; " + std::string(kPassUpgrade) : "");
+}
+
 struct Sha1State {
     std::array<std::uint32_t, 5> h{0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
 
@@ -85,11 +100,9 @@ std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce&
 
 base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, const WebSocketNonce& nonce,
                                                       ClientVersions versions) {
+    if (answer.second != "101") return base::fail(refusal_of(answer));
     if (!answer.first.starts_with("HTTP/1.1"))
         return base::invalid("answers '" + base::printable(answer.first) + "', which is not HTTP/1.1");
-    if (answer.second != "101")
-        return base::fail("refuses the connection: " + base::printable(answer.second) + ' ' +
-                          base::printable(answer.third));
     if (!answer.has_token("upgrade", "websocket") || !answer.has_token("connection", "upgrade") ||
         answer.field("sec-websocket-accept") != accept_value(base::base64_encode(nonce)))
         return base::invalid("is no WebSocket server: its handshake is wrong");
@@ -100,6 +113,15 @@ base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, co
                              "', and not iroh-relay-v3, as a relay must that this node knows from others only");
     if (protocol == name(wire::RelayVersion::v2)) return wire::RelayVersion::v2;
     return base::invalid("speaks '" + base::printable(protocol) + "', and not iroh-relay-v3 or iroh-relay-v2");
+}
+
+bool is_gateway_error(const HttpHead& answer) {
+    return answer.second == "502" || answer.second == "503" || answer.second == "504";
+}
+
+bool has_lost_upgrade(const HttpHead& request) {
+    return !request.field("sec-websocket-key").empty() &&
+           !(request.has_token("upgrade", "websocket") && request.has_token("connection", "upgrade"));
 }
 
 std::string http_answer(std::string_view status, std::string_view fields, std::string_view body) {

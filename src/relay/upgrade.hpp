@@ -27,6 +27,8 @@ std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce&
 // The version that the relay chose, or what is wrong with its answer.
 base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, const WebSocketNonce& nonce,
                                                       ClientVersions versions);
+// A reverse proxy says that the relay behind it does not answer.
+bool is_gateway_error(const HttpHead& answer);
 // The field `Host` of requests to this place.
 std::string authority_of(const wire::RelayPlace& place);
 
@@ -40,6 +42,11 @@ struct UpgradeAnswer {
     std::optional<wire::RelayVersion> version = std::nullopt;  // None: refused, and the connection ends.
 };
 UpgradeAnswer answer_upgrade(const HttpHead& request, OffersV3 v3);
+// A WebSocket request from which a reverse proxy has taken the header `Upgrade`, as nginx does by default.
+bool has_lost_upgrade(const HttpHead& request);
+inline constexpr std::string_view kPassUpgrade =
+    "a reverse proxy in front of the relay must pass WebSockets on (nginx: proxy_http_version 1.1; proxy_set_header "
+    "Upgrade $http_upgrade; proxy_set_header Connection upgrade;)";
 // What a client brought in `Authorization: Bearer` or in `?token=`; empty if it brought none.
 std::string_view token_of(const HttpHead& request);
 

@@ -5,6 +5,7 @@
 
 #include "base/slowness.hpp"
 #include "stack/stack_impl.hpp"
+#include "wire/address_offer.hpp"
 #include "wire/path_probe.hpp"
 
 namespace grapevine::stack {
@@ -16,7 +17,9 @@ bool holds_probe(const quic::ReceivedDatagram& datagram) {
     const std::size_t bytes = datagram.payload.size();
     const std::size_t segment = datagram.segment_bytes == 0 ? bytes : datagram.segment_bytes;
     for (std::size_t at = 0; at < bytes; at += segment)
-        if (wire::is_path_probe(datagram.payload.subspan(at))) return true;
+        if (const base::ByteView piece = datagram.payload.subspan(at);
+            wire::is_path_probe(piece) || wire::is_address_offer(piece))
+            return true;
     return false;
 }
 

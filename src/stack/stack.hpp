@@ -44,8 +44,8 @@ public:
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     // By which relays this node is reached, best first. The first paths::kRelaysDialled are told to others.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
-    // Asks this relay at which address it sees this node (QUIC address discovery), for as long as nobody else has told.
-    void discover_address(const base::SocketAddr& relay, base::TimePoint now);
+    // Where a relay may tell this node its public address (QUIC address discovery). It is asked while no peer does.
+    void discover_address(std::vector<base::SocketAddr> relay, base::TimePoint now);
     // What comes through a relay has this address as its remote one; and the reverse, for what is sent there (null:
     // sent to nobody who is known). See paths/relay_addrs.hpp.
     base::SocketAddr relayed_addr(const wire::RelayUrl& relay, const base::EndpointId& peer);

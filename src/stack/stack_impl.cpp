@@ -276,10 +276,7 @@ void Stack::Impl::pump(base::TimePoint now) {
         run();
         limit_held_bytes();
     }
-    if (const auto seen = endpoint_.take_observed(); seen && discovery_.connection) {
-        if (const auto stats = endpoint_.stats(*discovery_.connection)) note_seen(stats->peer, *seen);
-        run();
-    }
+    take_discovered();
     links_.release();
     while (auto flow = links_.poll_flow(now))
         emit(std::move(*flow));
@@ -442,7 +439,6 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     peer_paths_.on_deadline(now, wants_.paths);
     guessing_.on_deadline(now, wants_.guesses);
     help_unanswered();
-    if (discovery_.again_at && *discovery_.again_at <= now) ask_relay();
     links_.on_deadline(now);
     if (sessions_) sessions_->on_deadline(now, wants_.sessions);
     byte_streams_.on_deadline(now, wants_.deliveries);
@@ -454,7 +450,6 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
 std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
     auto deadline = base::earliest(node_.next_deadline(), endpoint_.next_deadline());
     deadline = base::earliest(deadline, peer_paths_.next_deadline());
-    deadline = base::earliest(deadline, discovery_.again_at);
     deadline = base::earliest(deadline, guessing_.next_deadline());
     for (const auto& [peer, dial] : unanswered_)
         deadline = base::earliest(deadline, dial.help_at);

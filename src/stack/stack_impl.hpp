@@ -89,11 +89,16 @@ public:
     void on_probes(const quic::ReceivedDatagram& datagram, base::TimePoint now);
     void note_seen(const base::EndpointId& by, const base::SocketAddr& address,
                    paths::Vantage vantage = paths::Vantage::node_port);
-    void discover_address(const base::SocketAddr& relay, base::TimePoint now);
-    void ask_relay();
-    [[nodiscard]] bool on_discovery_event(const quic::Event& event);
     void send_probes(const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::vector<base::SocketAddr> ways_to(const base::EndpointId& peer) const;
+    // stack_discovery.cpp
+    [[nodiscard]] bool is_seen_by_peer() const;
+    void ask_relay();
+    [[nodiscard]] bool on_discovery_event(const quic::Event& event);
+    void take_discovered();
+    [[nodiscard]] std::vector<wire::ProbeKeys> app_keys(const base::EndpointId& peer) const;
+    void offer_addresses(const base::EndpointId& peer);
+    void on_address_offer(const base::SocketAddr& from, base::ByteView datagram);
     // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
     void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
@@ -109,9 +114,9 @@ public:
     base::TimePoint now_;  // Of the current input, for candidates().
     paths::PeerPaths peer_paths_;
     struct Discovery {
-        std::optional<base::SocketAddr> relay;
+        std::vector<base::SocketAddr> relay;
         std::optional<quic::ConnectionRef> connection;
-        std::optional<base::TimePoint> again_at;  // While there is no connection.
+        std::optional<base::TimePoint> asked_at;
     };
     Discovery discovery_;
     paths::PortGuessing guessing_;

@@ -6,6 +6,7 @@
 #include "base/overloaded.hpp"
 #include "paths/relay_addrs.hpp"
 #include "stack/stack_impl.hpp"
+#include "wire/address_offer.hpp"
 #include "wire/path_probe.hpp"
 
 namespace grapevine::stack {
@@ -13,8 +14,6 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kProbesWaitingMax = 4096;
-constexpr std::uint64_t kDiscoveryOver = 1;  // As iroh closes it.
-constexpr base::Duration kDiscoverAgain = std::chrono::minutes(5);
 constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
 
 }  // namespace
@@ -59,6 +58,7 @@ void Stack::Impl::carry_out(paths::PathEffects& effects) {
                 [&](paths::SeekPaths& e) {
                     peer_paths_.suggest(e.peer, node_.candidates(e.peer, now_), now_, wants_.paths);
                     if (!e.arranged) return;
+                    offer_addresses(e.peer);
                     guessing_.on_outer_ip(node_.observed().outer_ip());
                     guessing_.on_punch(e.peer, now_);
                     node_.seek_paths(e.peer, now_, wants_.node);
@@ -82,34 +82,6 @@ void Stack::Impl::note_seen(const base::EndpointId& by, const base::SocketAddr& 
     if (observed.to_announce() == before) return;
     peer_paths_.on_own_address(now_);
     endpoint_.set_own_addresses(observed.to_punch(), now_);
-}
-
-void Stack::Impl::discover_address(const base::SocketAddr& relay, base::TimePoint now) {
-    now_ = now;
-    if (discovery_.relay == relay || leaving_since_) return;
-    if (discovery_.connection) endpoint_.close(*discovery_.connection, kDiscoveryOver, "finished", now);
-    discovery_ = {relay, std::nullopt, std::nullopt};
-    ask_relay();
-}
-
-// Where others have told, the relay is asked only once they are gone.
-void Stack::Impl::ask_relay() {
-    discovery_.again_at = now_ + kDiscoverAgain;
-    if (!node_.observed().all().empty() || leaving_since_) return;
-    if (const auto made = endpoint_.discover_address(*discovery_.relay, now_)) {
-        discovery_.connection = *made;
-        discovery_.again_at.reset();
-    }
-}
-
-bool Stack::Impl::on_discovery_event(const quic::Event& event) {
-    if (!discovery_.connection) return false;
-    if (std::visit([](const auto& e) { return e.connection; }, event) != *discovery_.connection) return false;
-    if (std::holds_alternative<quic::Closed>(event)) {
-        discovery_.connection.reset();
-        discovery_.again_at = now_ + kDiscoverAgain;
-    }
-    return true;
 }
 
 void Stack::Impl::send_probe(paths::SendProbe probe) {
@@ -258,6 +230,8 @@ void Stack::Impl::on_probes(const quic::ReceivedDatagram& datagram, base::TimePo
         rest = rest.subspan(piece.size());
         if (wire::is_path_probe(piece))
             on_probe({datagram.local, datagram.remote}, piece);
+        else if (wire::is_address_offer(piece) && paths::is_relayed(datagram.remote))
+            on_address_offer(datagram.remote, piece);
         else
             endpoint_.on_datagram({datagram.local, datagram.remote, datagram.ecn, piece, 0}, now);
     }
@@ -271,11 +245,6 @@ void Stack::Impl::send_probes(const std::function<void(const quic::Transmit&)>& 
 
 void Stack::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {
     impl_->drive(now, [&](auto& out) { impl_->node_.set_relays(std::move(relays), now, out); });
-}
-
-void Stack::discover_address(const base::SocketAddr& relay, base::TimePoint now) {
-    impl_->ledger_.set_now(now);
-    impl_->discover_address(relay, now);
 }
 
 const std::set<std::uint16_t>& Stack::side_ports() const {

@@ -21,6 +21,8 @@ std::string_view name(HealthCode code) {
         case HealthCode::ticket_expired: return "ticket_expired";
         case HealthCode::expelled: return "expelled";
         case HealthCode::strangers: return "strangers";
+        case HealthCode::relay_unreachable: return "relay_unreachable";
+        case HealthCode::certificate_expiring: return "certificate_expiring";
         case HealthCode::overloaded: return "overloaded";
         case HealthCode::loop_lag: return "loop_lag";
         case HealthCode::not_published: return "not_published";

@@ -29,12 +29,14 @@ enum class HealthCode : std::uint8_t {
     not_admitted,         // To its closed mesh: nobody takes it for a neighbour.
     ticket_expires_soon,  // The node's own.
     ticket_expired,
-    expelled,        // Its ticket is revoked.
-    strangers,       // It turns many of them away.
-    overloaded,      // Its probes go out late.
-    loop_lag,        // A callback kept the event loop.
-    not_published,   // Commands on this machine may not find the node.
-    fault_injected,  // On purpose, through the control socket.
+    expelled,              // Its ticket is revoked.
+    strangers,             // It turns many of them away.
+    relay_unreachable,     // Subject: the relay's URL.
+    certificate_expiring,  // Subject: the URL of the relay that shows it; none for a server's own.
+    overloaded,            // Its probes go out late.
+    loop_lag,              // A callback kept the event loop.
+    not_published,         // Commands on this machine may not find the node.
+    fault_injected,        // On purpose, through the control socket.
     count_,
 };
 

@@ -200,7 +200,8 @@ class Host(Linked):
 
     def environment(self, more=None):
         """The settings of the caller, without those of grapevine, and with the host's home."""
-        kept = {name: value for name, value in os.environ.items() if not name.startswith(("MESH_", "XDG_", "OTEL_"))}
+        kept = {name: value for name, value in os.environ.items() if not name.startswith(("MESH_", "XDG_", "OTEL_"))
+                and not name.lower().endswith("_proxy")}
         own = {"HOME": str(self.home), "XDG_RUNTIME_DIR": str(self.home), namespaces.MARK: str(self.lab.folder)}
         return {**kept, **own, **(more or {})}
 

@@ -185,6 +185,10 @@ HttpServer::~HttpServer() {
     impl_->close();
 }
 
+void HttpServer::set_identity(io::TlsIdentity identity) {
+    impl_->identity_ = std::move(identity);
+}
+
 void HttpServer::reply(HttpExchange exchange, HttpResponse response) {
     if (const auto connection = impl_->find(exchange)) connection->reply(std::move(response));
 }

@@ -105,6 +105,8 @@ public:
     HttpServer(const HttpServer&) = delete;
     HttpServer& operator=(const HttpServer&) = delete;
 
+    // In place of HttpPolicy::identity, for new connections.
+    void set_identity(io::TlsIdentity identity);
     // The answer to a request whose handler said `later`; nothing happens if its connection is gone.
     void reply(HttpExchange exchange, HttpResponse response);
     // More of a stream; false if it is gone, or goes by this (rule 7).

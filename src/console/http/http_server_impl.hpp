@@ -60,6 +60,7 @@ public:
     const HttpLimits limits_;
     const std::vector<HttpRoute> routes_;
     const HttpPolicy policy_;
+    io::TlsIdentity identity_ = policy_.identity;  // For new connections.
     const io::ConnectionRoom room_{limits_.connections_max};
     std::size_t streams_ = 0;
     Counters counters_;
@@ -88,9 +89,7 @@ public:
 
     // The server is owned by HttpServer and by us.
     Connection(std::shared_ptr<Impl> server, std::uint64_t id, Socket socket)
-        : server_(std::move(server)),
-          id_(id),
-          stream_(server_->runtime_, std::move(socket), server_->policy_.identity) {}
+        : server_(std::move(server)), id_(id), stream_(server_->runtime_, std::move(socket), server_->identity_) {}
     ~Connection() { server_->release(reserved_); }
 
     void greet();

@@ -39,7 +39,7 @@ public:
     using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, executor_type>;
     using error_code = boost::beast::error_code;
 
-    // Plain without an identity, which otherwise outlives it. Its owner closes it before it ends.
+    // Plain without an identity. Its owner closes it before it ends.
     HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentity& identity);
     HttpStream(const HttpStream&) = delete;
     HttpStream& operator=(const HttpStream&) = delete;

@@ -43,6 +43,13 @@ void World::on_source(const std::string& name, SourceState state, const std::str
         clear_alert("source_down", name);
 }
 
+void World::on_own_certificate(Severity severity, const std::string& problem, const Moment& at) {
+    if (problem.empty())
+        clear_alert("certificate_expiring", "console");
+    else
+        set_alert("certificate_expiring", "console", severity, "console: " + problem, at);
+}
+
 void World::on_unheard(std::size_t nodes) {
     if (std::exchange(unheard_, nodes) != nodes) next();
 }

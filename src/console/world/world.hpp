@@ -79,6 +79,8 @@ public:
 
     void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) override;
     void on_source_gone(const std::string& name, const Moment& at) override;
+    // What is wrong with the console's own certificate; empty: nothing.
+    void on_own_certificate(Severity severity, const std::string& problem, const Moment& at);
     void on_unheard(std::size_t nodes) override;
     void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) override;
     void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) override;

@@ -37,6 +37,8 @@ json::object relay_object(const RelayRow& row) {
     json::object out{{"url", row.url.text}, {"state", name_of(row.state)}, {"home", row.home}, {"spare", row.spare}};
     if (row.latency) out["latency_us"] = json_us(*row.latency);
     if (!row.error.empty()) out["error"] = row.error;
+    if (!row.proxy.empty()) out["proxy"] = row.proxy;
+    if (!row.certificate.empty()) out["certificate"] = row.certificate;
     return out;
 }
 
@@ -72,9 +74,11 @@ std::string encode_network(const Host& host) {
     answer["announced"] = array_of(host.stack().node().announced(), text_of);
     answer["peers"] = {{"ipv4", peers.ipv4}, {"ipv6", peers.ipv6}, {"relayed", peers.relayed}};
     json::array seen;
-    for (const auto& observation : observed.all())
-        seen.emplace_back(
-            json::object{{"by", host.stack().node().name_of(observation.by)}, {"addr", observation.address.text()}});
+    for (const auto& observation : observed.all()) {
+        const bool is_relay = observation.by == base::EndpointId{};
+        seen.emplace_back(json::object{{"by", is_relay ? "a relay" : host.stack().node().name_of(observation.by)},
+                                       {"addr", observation.address.text()}});
+    }
     answer["seen"] = std::move(seen);
     answer["nat"] = paths::name(observed.mapping(family_of(host)));
     if (const auto& mapped = host.port_mapped())

@@ -5,9 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+
+#include "io/http/certificate_validity.hpp"
 
 namespace grapevine::io {
 
@@ -34,6 +37,8 @@ public:
     virtual StreamStep write(std::string_view data, More more) = 0;
     // Says goodbye as far as that needs no waiting. The socket stays the owner's.
     virtual void close() = 0;
+    // Of the certificate that a server has shown in the handshake.
+    [[nodiscard]] virtual std::optional<CertificateValidity> certificate() const { return std::nullopt; }
 };
 
 class PlainStream : public ByteStream {

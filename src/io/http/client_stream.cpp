@@ -1,6 +1,7 @@
 #include "io/http/client_stream.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -32,16 +33,21 @@ int connect_result(int fd) {
 ClientStream::ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener)
     : runtime_(runtime),
       server_(std::move(server)),
-      refuses_(std::move(options.refuses)),
-      counted_as_(options.counted_as),
+      options_(std::move(options)),
       listener_(std::move(listener)),
-      resolver_(runtime, std::move(options.resolver)) {}
+      resolver_(runtime, options_.resolver) {}
 
-void ClientStream::open(base::TimePoint deadline) {
+std::unique_ptr<ClientStream> ClientStream::to_same_server(Listener listener) const {
+    return std::make_unique<ClientStream>(runtime_, server_, options_, std::move(listener));
+}
+
+void ClientStream::open(base::TimePoint deadline, std::optional<Proxy> proxy) {
     close();
     deadline_ = deadline;
+    proxy_ = std::move(proxy);
     state_ = State::resolving;
-    resolver_.lookup(server_.host, server_.port, deadline, [this](auto found) { on_addresses(std::move(found)); });
+    resolver_.lookup(proxy_ ? proxy_->host : server_.host, proxy_ ? proxy_->port : server_.port, deadline,
+                     [this](auto found) { on_addresses(std::move(found)); });
 }
 
 void ClientStream::close() {
@@ -60,7 +66,12 @@ void ClientStream::drop_socket() {
 
 void ClientStream::fail(HttpFailure failure, std::string why) {
     close();
-    listener_.failed({failure, std::move(why)});
+    const bool is_on_the_way = failure == HttpFailure::resolve || failure == HttpFailure::connect;
+    if (proxy_ && is_on_the_way) why = proxy_->text() + ": " + why;
+    if (proxy_ && failure == HttpFailure::proxy) why = proxy_->text() + ' ' + why;
+    if (proxy_ && failure == HttpFailure::timeout) why += " through " + proxy_->text();
+    const auto failed = listener_.failed;  // It may destroy this stream.
+    failed({failure, std::move(why)});
 }
 
 void ClientStream::on_addresses(base::Result<std::vector<base::SocketAddr>> addresses) {
@@ -86,7 +97,7 @@ void ClientStream::try_next_address() {
 
 // That nobody listens at the next address says less than that the one before does not end a handshake.
 void ClientStream::note(HttpFailure failure, std::string why) {
-    const bool is_taken = state_ == State::handshaking;
+    const bool is_taken = state_ != State::connecting;
     if (was_taken_ && !is_taken) return;
     was_taken_ = is_taken;
     error_ = {failure, std::move(why)};
@@ -94,11 +105,11 @@ void ClientStream::note(HttpFailure failure, std::string why) {
 
 // Empty, or why this address will not do.
 std::string ClientStream::dial(const base::SocketAddr& address) {
-    if (refuses_)
-        if (std::string why = refuses_(address); !why.empty()) return why;
+    if (options_.refuses && !proxy_)
+        if (std::string why = options_.refuses(address); !why.empty()) return why;
     const NativeAddr native = to_native(address);
     const int fd = ::socket(native.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    fd_ = counted_as_ ? Fd(fd, *counted_as_) : Fd(fd);
+    fd_ = options_.counted_as ? Fd(fd, *options_.counted_as) : Fd(fd);
     if (!fd_.valid()) return errno_text(errno);
     const int on = 1;
     ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -112,7 +123,9 @@ std::string ClientStream::dial(const base::SocketAddr& address) {
 
 void ClientStream::start_timer() {
     const auto shares = static_cast<std::int64_t>(addresses_.size() - next_address_ + 1);
-    const base::Duration share = std::max((deadline_ - runtime_.now()) / shares, base::Duration(0));
+    base::Duration share = std::max((deadline_ - runtime_.now()) / shares, base::Duration(0));
+    if (state_ == State::connecting) share = std::min(share, options_.connect_within);
+    if (timer_) runtime_.cancel(*timer_);
     timer_ = runtime_.at(runtime_.now() + share, std::chrono::milliseconds(10), [this] {
         timer_.reset();
         note(HttpFailure::timeout,
@@ -136,6 +149,7 @@ void ClientStream::await_writable() {
 void ClientStream::on_event() {
     if (state_ == State::open) return listener_.ready();
     if (state_ == State::connecting && !finish_connect()) return;
+    if (state_ == State::tunnelling && !make_tunnel()) return;
     if (state_ == State::handshaking) shake_hands();
 }
 
@@ -148,11 +162,45 @@ bool ClientStream::finish_connect() {
         try_next_address();
         return false;
     }
-    state_ = State::handshaking;
-    if (!server_.https) {
-        stream_ = std::make_unique<PlainStream>(fd_.get());
-        return true;
+    stream_ = std::make_unique<PlainStream>(fd_.get());
+    const bool tunnels = proxy_ && (server_.https || options_.plain_proxy == Options::PlainProxy::tunnel);
+    state_ = tunnels ? State::tunnelling : State::handshaking;
+    start_timer();
+    if (!tunnels) return begin_handshake();
+    to_proxy_ = connect_request(*proxy_, server_.host, server_.port);
+    from_proxy_.clear();
+    return true;
+}
+
+// False if there is no tunnel, or not yet.
+bool ClientStream::make_tunnel() {
+    StreamStep step{StreamStep::State::done, 0, {}};
+    while (!to_proxy_.empty() && step.state == StreamStep::State::done) {
+        step = stream_->write(to_proxy_, ByteStream::More::no);
+        to_proxy_.erase(0, step.bytes);
     }
+    ConnectAnswer answer;
+    while (step.state == StreamStep::State::done && answer.state == ConnectAnswer::State::incomplete) {
+        std::array<std::uint8_t, 1024> room{};
+        step = stream_->read(room);
+        from_proxy_.append(base::as_text(base::ByteView(room).first(step.bytes)));
+        answer = read_connect_answer(*proxy_, from_proxy_);
+    }
+    if (answer.state == ConnectAnswer::State::open) return begin_handshake();
+    if (answer.state == ConnectAnswer::State::server_away)
+        fail(HttpFailure::connect, std::move(answer.why));
+    else if (answer.state == ConnectAnswer::State::refused)
+        fail(HttpFailure::proxy, std::move(answer.why));
+    else if (step.state == StreamStep::State::want_write)
+        await_writable();
+    else if (step.state != StreamStep::State::want_read)
+        fail(HttpFailure::proxy, "closes the connection without an answer");
+    return false;
+}
+
+bool ClientStream::begin_handshake() {
+    state_ = State::handshaking;
+    if (!server_.https) return true;
     auto stream = open_tls_client(fd_.get(), server_.host, server_.tls);
     if (!stream) {
         fail(HttpFailure::tls, stream.error().message);
@@ -166,11 +214,12 @@ void ClientStream::shake_hands() {
     StreamStep step = stream_->handshake();
     if (step.state == StreamStep::State::want_read) return;
     if (step.state == StreamStep::State::want_write) return await_writable();
-    if (step.state == StreamStep::State::closed) step.error = "closed during the TLS handshake";
+    if (step.state == StreamStep::State::closed) return fail(HttpFailure::closed, "closed during the TLS handshake");
     if (step.state != StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
     if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
     state_ = State::open;
-    listener_.opened();
+    const auto opened = listener_.opened;  // It may destroy this stream.
+    opened();
 }
 
 }  // namespace grapevine::io

@@ -3,7 +3,9 @@
 // A byte stream to a server by name: looks up its addresses, tries them in turn, and does the TLS handshake if the
 // server has one. Each address gets its share of the time until the deadline.
 //
-//   closed -> resolving -> connecting -> handshaking -> open
+// With a proxy it is the proxy that is looked up and connected, and asked for a tunnel to the server.
+//
+//   closed -> resolving -> connecting -> (tunnelling) -> handshaking -> open
 //
 // Any failure and close() lead back to closed.
 
@@ -18,6 +20,7 @@
 #include "io/files/fd.hpp"
 #include "io/http/byte_stream.hpp"
 #include "io/http/http_client.hpp"
+#include "io/http/proxy.hpp"
 #include "io/loop/runtime.hpp"
 #include "io/net/host_resolver.hpp"
 #include "telemetry/ledger.hpp"
@@ -34,8 +37,13 @@ public:
     };
     struct Options {
         ResolverOptions resolver = {};
-        AddressFilter refuses = {};
+        AddressFilter refuses = {};                      // Not asked about a proxy.
         std::optional<telemetry::Kind> counted_as = {};  // Its descriptor, in the ledger.
+        // How long one address may leave the TCP connection unanswered, if that is less than its share.
+        base::Duration connect_within = base::Duration::max();
+        // What a proxy is asked for if the server has no TLS. With `forwarding` the stream ends at the proxy.
+        enum class PlainProxy : std::uint8_t { tunnel, forwarding };
+        PlainProxy plain_proxy = PlainProxy::tunnel;
     };
 
     ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener);
@@ -43,16 +51,21 @@ public:
     ClientStream(const ClientStream&) = delete;
     ClientStream& operator=(const ClientStream&) = delete;
 
-    void open(base::TimePoint deadline);
+    // Another stream with the same server and options, closed.
+    [[nodiscard]] std::unique_ptr<ClientStream> to_same_server(Listener listener) const;
+
+    void open(base::TimePoint deadline, std::optional<Proxy> proxy = std::nullopt);
     void close();
     [[nodiscard]] bool is_open() const { return state_ == State::open; }
     // The machine does not have the address any more from which it connects: nothing will come of it, and TCP would
     // notice that in minutes.
     [[nodiscard]] bool is_orphaned() const;
-    // The server's address, while it is open.
+    // The server's address, while it is open; not known behind a proxy.
     [[nodiscard]] std::optional<base::SocketAddr> peer() const {
-        return is_open() ? std::optional(addresses_[next_address_ - 1]) : std::nullopt;
+        return is_open() && !proxy_ ? std::optional(addresses_[next_address_ - 1]) : std::nullopt;
     }
+    // Of the last open().
+    [[nodiscard]] const std::optional<Proxy>& proxy() const { return proxy_; }
 
     // Only while it is open.
     StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
@@ -60,9 +73,10 @@ public:
         return stream_->write(data, more);
     }
     void await_writable();
+    [[nodiscard]] std::optional<CertificateValidity> certificate() const { return stream_->certificate(); }
 
 private:
-    enum class State : std::uint8_t { closed, resolving, connecting, handshaking, open };
+    enum class State : std::uint8_t { closed, resolving, connecting, tunnelling, handshaking, open };
 
     void on_addresses(base::Result<std::vector<base::SocketAddr>> addresses);
     void try_next_address();
@@ -72,17 +86,20 @@ private:
     void drop_socket();
     void on_event();
     [[nodiscard]] bool finish_connect();
+    [[nodiscard]] bool make_tunnel();
+    [[nodiscard]] bool begin_handshake();
     void shake_hands();
     void fail(HttpFailure failure, std::string why);
 
     Runtime& runtime_;
     const HttpServer server_;
-    const AddressFilter refuses_;
-    const std::optional<telemetry::Kind> counted_as_;
+    const Options options_;
     const Listener listener_;
     Resolver resolver_;
     State state_ = State::closed;
     base::TimePoint deadline_;
+    std::optional<Proxy> proxy_;
+    std::string to_proxy_, from_proxy_;  // While tunnelling: what is left of the request, and the answer so far.
     std::vector<base::SocketAddr> addresses_;
     std::size_t next_address_ = 0;
     HttpError error_;              // Of the address that got furthest, the last one of these.

@@ -33,12 +33,17 @@ std::string authority(const HttpServer& server) {
 }
 
 // The head of a request, or why there is none.
-tl::expected<std::string, std::string> make_head(const HttpServer& server, const HttpRequest& request) {
+tl::expected<std::string, std::string> make_head(const HttpServer& server, const std::optional<Proxy>& proxy,
+                                                 const HttpRequest& request) {
     if (!is_token(request.method)) return tl::unexpected<std::string>("the method is no token");
     if (!request.path.starts_with('/') || !is_printable(request.path, '!'))
         return tl::unexpected<std::string>("the path does not begin with / or has a blank or control character");
     if (!is_printable(server.host, '!')) return tl::unexpected<std::string>("the host has a control character");
-    std::string head = request.method + ' ' + request.path + " HTTP/1.1\r\nHost: " + authority(server) + "\r\n";
+    // Without TLS the proxy gets the request itself (RFC 9112, section 3.2.2): most allow tunnels to port 443 only.
+    const bool is_for_proxy = proxy && !server.https;
+    const std::string target = is_for_proxy ? "http://" + authority(server) + request.path : request.path;
+    std::string head = request.method + ' ' + target + " HTTP/1.1\r\nHost: " + authority(server) + "\r\n";
+    if (is_for_proxy) head += proxy->authorization();
     for (const auto& [key, value] : request.headers) {
         if (!is_http_header(key, value) || is_http_client_header(key))
             return tl::unexpected<std::string>(
@@ -60,6 +65,7 @@ std::string_view name(HttpFailure failure) {
         case HttpFailure::busy: return "busy";
         case HttpFailure::resolve: return "resolve";
         case HttpFailure::connect: return "connect";
+        case HttpFailure::proxy: return "proxy";
         case HttpFailure::tls: return "tls";
         case HttpFailure::closed: return "closed";
         case HttpFailure::timeout: return "timeout";
@@ -78,11 +84,20 @@ bool is_http_client_header(std::string_view key) {
     return std::find(kOwn.begin(), kOwn.end(), lower_case(key)) != kOwn.end();
 }
 
+std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, Log& log) {
+    const auto found = find_proxy(protocol, server.host, server.port);
+    if (!found) log.write(LogLevel::warn, "io.proxy", "%s", found.error().message.c_str());
+    return found.value_or(std::nullopt);
+}
+
 HttpClient::HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options, AddressFilter refuses)
     : runtime_(runtime),
       server_(std::move(server)),
       connection_(std::make_unique<HttpConnection>(runtime, server_, std::move(options), std::move(refuses), counters_,
-                                                   [this](HttpResult result) { on_done(std::move(result)); })) {}
+                                                   [this](HttpResult result) { on_done(std::move(result)); })) {
+    if (!is_loopback_host(server_.host))
+        proxy_ = proxy_for(server_, server_.https ? ProxiedProtocol::https : ProxiedProtocol::http, runtime.log());
+}
 
 HttpClient::~HttpClient() {
     runtime_.cancel(next_);
@@ -157,11 +172,11 @@ void HttpClient::start_next() {
 
 void HttpClient::begin() {
     const HttpRequest& request = queue_.front().request;
-    auto head = make_head(server_, request);
+    auto head = make_head(server_, proxy_, request);
     if (!head) return finish(tl::unexpected(explain({HttpFailure::invalid, head.error()})));
     using Expect = HttpAnswerParser::Expect;
     connection_->start({std::move(*head), request.body, deadline_, request.answer_bytes_max,
-                        request.method == "HEAD" ? Expect::no_body : Expect::body});
+                        request.method == "HEAD" ? Expect::no_body : Expect::body, proxy_});
 }
 
 void HttpClient::on_done(HttpResult result) {

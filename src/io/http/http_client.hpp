@@ -11,12 +11,15 @@
 //  3. Addresses of the server are tried in turn, each with its share of the time that is left (client_stream.hpp).
 //  4. The answer is bounded (http_client_answer.hpp). Redirects are answers like any other and are not followed.
 //  5. An idle connection costs nothing but itself; when the server ends it, it is closed.
+//  6. The proxy of the environment is used (proxy.hpp), except for servers on loopback. A malformed variable is logged
+//     and ignored.
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,6 +29,7 @@
 
 #include "base/time.hpp"
 #include "io/http/http_client_answer.hpp"
+#include "io/http/proxy.hpp"
 #include "io/http/tls_stream.hpp"
 #include "io/loop/runtime.hpp"
 #include "io/net/host_resolver.hpp"
@@ -54,6 +58,7 @@ enum class HttpFailure : std::uint8_t {
     busy,       // kQueueMax requests wait.
     resolve,    // The host has no address, or no name server answered.
     connect,    // No address of it took the connection.
+    proxy,      // The proxy refuses, or wants a password.
     tls,        // Its certificate, or the handshake.
     closed,     // The connection broke before the answer was complete.
     timeout,    // The time was over.
@@ -86,6 +91,9 @@ struct HttpClientCounters {
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
+// The proxy that the environment names, if any. A malformed variable is logged, and counts as none.
+std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, Log& log);
+
 class HttpConnection;
 
 class HttpClient {
@@ -96,6 +104,8 @@ public:
     using Done = std::function<void(HttpResult)>;
 
     HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options = {}, AddressFilter refuses = {});
+    // In place of rule 6: through this proxy, or directly.
+    void set_proxy(std::optional<Proxy> proxy) { proxy_ = std::move(proxy); }
     // What waits is cancelled.
     ~HttpClient();
     HttpClient(const HttpClient&) = delete;
@@ -127,6 +137,7 @@ private:
 
     Runtime& runtime_;
     const HttpServer server_;
+    std::optional<Proxy> proxy_;
     HttpClientCounters counters_;
     std::unique_ptr<HttpConnection> connection_;
     std::deque<Waiting> queue_;  // The first one is under way if `busy_`.

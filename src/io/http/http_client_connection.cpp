@@ -20,7 +20,9 @@ HttpConnection::HttpConnection(Runtime& runtime, const HttpServer& server, Resol
     : runtime_(runtime),
       counters_(counters),
       done_(std::move(done)),
-      stream_(runtime, server, {std::move(resolver), std::move(refuses), telemetry::Kind::export_connection},
+      stream_(runtime, server,
+              {std::move(resolver), std::move(refuses), telemetry::Kind::export_connection, base::Duration::max(),
+               ClientStream::Options::PlainProxy::forwarding},
               {[this] {
                    ++counters_.connections;
                    begin_sending();
@@ -36,7 +38,7 @@ void HttpConnection::start(Exchange exchange) {
     reused_ = state_ == State::idle;
     if (reused_) return begin_sending();
     state_ = State::opening;
-    stream_.open(exchange_.deadline);
+    stream_.open(exchange_.deadline, exchange_.proxy);
 }
 
 void HttpConnection::close() {

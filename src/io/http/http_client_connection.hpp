@@ -28,6 +28,7 @@ public:
         base::TimePoint deadline;
         std::size_t answer_bytes_max = 0;
         HttpAnswerParser::Expect expect = HttpAnswerParser::Expect::body;
+        std::optional<Proxy> proxy = std::nullopt;  // If a connection has to be opened.
     };
     using Done = std::function<void(HttpResult)>;
 

@@ -45,7 +45,7 @@ struct TlsServerStream::Hooks {
 };
 
 TlsServerStream::TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare)
-    : fd_(fd), session_(open_tls_session(GNUTLS_SERVER, identity)), spare_(spare) {
+    : fd_(fd), identity_(identity), session_(open_tls_session(GNUTLS_SERVER, identity)), spare_(spare) {
     gnutls_transport_set_ptr(session_, this);
     gnutls_transport_set_pull_function(session_, &Hooks::pull);
     gnutls_transport_set_pull_timeout_function(session_, &Hooks::pull_timeout);
@@ -64,6 +64,11 @@ StreamStep TlsServerStream::handshake() {
         return {State::done, 0, {}};
     }
     return gnutls_error_is_fatal(result) != 0 ? failure(result) : StreamStep{State::want_read, 0, {}};
+}
+
+bool TlsServerStream::was_certificate_refused() const {
+    const gnutls_alert_description_t alert = gnutls_alert_get(session_);
+    return (alert >= GNUTLS_A_BAD_CERTIFICATE && alert <= GNUTLS_A_CERTIFICATE_UNKNOWN) || alert == GNUTLS_A_UNKNOWN_CA;
 }
 
 StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {

@@ -26,7 +26,7 @@ public:
     static constexpr std::size_t kRecordBytes = 16U * 1024U;  // RFC 8446, section 5.1.
     static constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
 
-    // All outlive the stream. `spare` is memory for what is written; all streams of a thread may share it.
+    // `fd` and `spare` outlive the stream. `spare` is memory for what is written; all streams of a thread may share it.
     TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare);
     ~TlsServerStream();
     TlsServerStream(const TlsServerStream&) = delete;
@@ -39,6 +39,8 @@ public:
     // Takes at most kWriteBytes from the beginning of `pieces`; nothing while has_unsent().
     StreamStep write(std::span<const base::ByteView> pieces);
     [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
+    // Whether the client has ended the handshake because of our certificate.
+    [[nodiscard]] bool was_certificate_refused() const;
     // done, want_write or failed.
     StreamStep::State flush();
     // Says goodbye as far as that needs no waiting. The socket stays the owner's.
@@ -51,6 +53,7 @@ private:
     StreamStep::State send_unsent();
 
     const int fd_;
+    const TlsIdentity identity_;
     gnutls_session_int* session_ = nullptr;
     base::Bytes& spare_;
     base::Bytes unsent_;      // Records.

@@ -1,6 +1,8 @@
 #include "io/http/tls_stream.hpp"
 
+#include <algorithm>
 #include <array>
+#include <ctime>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include <gnutls/x509.h>
 
 #include "base/assert.hpp"
+#include "base/encoding.hpp"
 #include "io/files/files.hpp"
 
 namespace grapevine::io {
@@ -55,7 +58,7 @@ bool is_address(const std::string& host) {
 TlsIdentity no_identity() {
     gnutls_certificate_credentials_t raw = nullptr;
     GRAPEVINE_ASSERT(gnutls_certificate_allocate_credentials(&raw) == 0, "out of memory");
-    return TlsIdentity(raw);
+    return {raw, gnutls_certificate_free_credentials};
 }
 
 base::Result<Trust> load_trust(const std::string& ca_file) {
@@ -67,7 +70,9 @@ base::Result<Trust> load_trust(const std::string& ca_file) {
                                                                               GNUTLS_X509_FMT_PEM, 0, 0);
     if (added > 0) return trust;
     const std::string what = ca_file.empty() ? "the system's certificate authorities" : "authorities '" + ca_file + "'";
-    return base::fail(what + ": " + (added == 0 ? "no certificate in it" : gnutls_strerror(added)));
+    // A file that cannot be read may be on a disk that is not mounted yet.
+    return base::fail(added == GNUTLS_E_FILE_ERROR ? base::ErrorCode::failed : base::ErrorCode::invalid,
+                      what + ": " + (added == 0 ? "no certificate in it" : gnutls_strerror(added)));
 }
 
 base::Result<TlsIdentity> load_client_identity(const TlsFiles& files) {
@@ -98,6 +103,47 @@ std::string describe(unsigned verdict) {
     return result;
 }
 
+base::WallTime wall_time_of(std::time_t seconds) {
+    return {static_cast<std::uint64_t>(std::max<std::time_t>(seconds, 0)) * 1000};
+}
+
+CertificateValidity dates_of(gnutls_x509_crt_t certificate) {
+    return {wall_time_of(gnutls_x509_crt_get_activation_time(certificate)),
+            wall_time_of(gnutls_x509_crt_get_expiration_time(certificate))};
+}
+
+// The first name or address that a certificate is for; empty if it has none.
+std::string first_name_of(gnutls_x509_crt_t certificate) {
+    std::array<char, 256> name{};
+    std::size_t size = name.size();
+    const int kind = gnutls_x509_crt_get_subject_alt_name(certificate, 0, name.data(), &size, nullptr);
+    if (kind == GNUTLS_SAN_DNSNAME) return base::printable({name.data(), size});
+    if (kind != GNUTLS_SAN_IPADDRESS || (size != 4 && size != 16)) return {};
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    return ::inet_ntop(size == 4 ? AF_INET : AF_INET6, name.data(), text.data(), text.size());
+}
+
+// All that is wrong with a server's certificate: the usual faults in our words, others in the library's.
+std::string faults_of(gnutls_x509_crt_t certificate, unsigned verdict) {
+    std::string all;
+    const auto add = [&](const std::string& fault) { all += (all.empty() ? "" : ", and ") + fault; };
+    if ((verdict & GNUTLS_CERT_UNEXPECTED_OWNER) != 0) {
+        const std::string name = first_name_of(certificate);
+        add("is for another name" + (name.empty() ? "" : " ('" + name + "')"));
+    }
+    const base::WallTime now = wall_time_of(std::time(nullptr));
+    const CertificateValidity dates = dates_of(certificate);
+    if (now.unix_ms < dates.begins.unix_ms || now.unix_ms > dates.ends.unix_ms) add(dates.problem(now));
+    if ((verdict & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0) add("is signed by an authority that is not trusted here");
+    return all.empty() ? "is refused: " + describe(verdict) : all;
+}
+
+// What GnuTLS makes of text where a record should begin.
+bool is_no_record(int error) {
+    return error == GNUTLS_E_UNEXPECTED_PACKET || error == GNUTLS_E_UNEXPECTED_PACKET_LENGTH ||
+           error == GNUTLS_E_RECORD_OVERFLOW || error == GNUTLS_E_UNSUPPORTED_VERSION_PACKET;
+}
+
 // Never changed, and 8 KB: all connections share it.
 gnutls_priority_t shared_priority() {
     static const gnutls_priority_t shared = [] {
@@ -117,7 +163,7 @@ public:
     TlsStream& operator=(const TlsStream&) = delete;
 
     // Of a client: which server it wants, and by whom that must be certified.
-    base::Status expect(std::string host, std::string ca_file, TlsIdentity own);
+    base::Status expect(std::string host, std::string ca_file);
 
     StreamStep handshake() override;
     StreamStep read(std::span<std::uint8_t> out) override {
@@ -127,6 +173,7 @@ public:
         return step(gnutls_record_send(session_, data.data(), data.size()));
     }
     void close() override { gnutls_bye(session_, GNUTLS_SHUT_WR); }
+    [[nodiscard]] std::optional<CertificateValidity> certificate() const override { return certificate_; }
 
 private:
     StreamStep step(ssize_t result);
@@ -138,17 +185,18 @@ private:
     std::string host_;
     std::string ca_file_;
     TlsIdentity own_;
-    std::string refused_;  // Why judge() refused.
+    std::optional<CertificateValidity> certificate_;  // The server's.
+    std::string refused_;                             // Why judge() refused.
 };
 
-TlsStream::TlsStream(int fd, unsigned side, const TlsIdentity& identity) : session_(open_tls_session(side, identity)) {
+TlsStream::TlsStream(int fd, unsigned side, const TlsIdentity& identity)
+    : session_(open_tls_session(side, identity)), own_(identity) {
     gnutls_transport_set_int(session_, fd);
 }
 
-base::Status TlsStream::expect(std::string host, std::string ca_file, TlsIdentity own) {
+base::Status TlsStream::expect(std::string host, std::string ca_file) {
     host_ = std::move(host);
     ca_file_ = std::move(ca_file);
-    own_ = std::move(own);
     gnutls_session_set_ptr(session_, this);
     gnutls_certificate_set_verify_function(own_.get(), [](gnutls_session_t session) {
         auto& self = *static_cast<TlsStream*>(gnutls_session_get_ptr(session));
@@ -176,7 +224,7 @@ void TlsStream::judge() {
     int status = import_chain(chain);
     const auto trust = status == 0 ? load_trust(ca_file_) : base::Result<Trust>(nullptr);
     if (!trust) {
-        refused_ = trust.error().message;
+        refused_ = "cannot be checked: " + trust.error().message;
         return;
     }
     std::array<gnutls_typed_vdata_st, 2> wanted{};
@@ -190,9 +238,11 @@ void TlsStream::judge() {
                                                     static_cast<unsigned>(chain.certificates.size()), wanted.data(),
                                                     wanted.size(), 0, &verdict, nullptr);
     if (status != 0)
-        refused_ = gnutls_strerror(status);
+        refused_ = std::string("is refused: ") + gnutls_strerror(status);
     else if (verdict != 0)
-        refused_ = describe(verdict);
+        refused_ = faults_of(chain.certificates.front(), verdict);
+    else
+        certificate_ = dates_of(chain.certificates.front());
 }
 
 StreamStep TlsStream::handshake() {
@@ -202,7 +252,10 @@ StreamStep TlsStream::handshake() {
         if (result == 0) return {State::done, 0, {}};
         if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED || gnutls_error_is_fatal(result) != 0) break;
     }
-    return step(result);
+    // A load balancer whose server is away takes the connection, and ends it.
+    const bool is_cut =
+        result == GNUTLS_E_PREMATURE_TERMINATION || result == GNUTLS_E_PULL_ERROR || result == GNUTLS_E_PUSH_ERROR;
+    return step(is_cut && !host_.empty() ? 0 : result);
 }
 
 // GnuTLS says by the direction what the interrupted call waits for. Warnings and interruptions mean again, at once.
@@ -219,7 +272,9 @@ StreamStep TlsStream::failure(int error) {
     if (error == GNUTLS_E_FATAL_ALERT_RECEIVED)
         if (const char* alert = gnutls_alert_get_name(gnutls_alert_get(session_)); alert != nullptr)
             text += std::string(" (") + alert + ')';
-    if (!refused_.empty()) text = "certificate of '" + host_ + "': " + refused_;
+    if (!host_.empty() && !certificate_ && is_no_record(error))
+        text = "answers without TLS, as a captive portal or a server for http:// does";
+    if (!refused_.empty()) text = "the certificate of '" + host_ + "' " + refused_;
     gnutls_alert_send_appropriate(session_, error);  // The peer is told what it did wrong.
     return {State::failed, 0, std::move(text)};
 }
@@ -242,10 +297,6 @@ gnutls_session_t open_tls_session(unsigned side, const TlsIdentity& identity) {
     GRAPEVINE_ASSERT(gnutls_alpn_set_protocols(session, &http, 1, 0) == 0, "out of memory");
     gnutls_handshake_set_timeout(session, GNUTLS_INDEFINITE_TIMEOUT);  // The owner of the stream has a deadline.
     return session;
-}
-
-void TlsIdentityFree::operator()(gnutls_certificate_credentials_st* it) const {
-    gnutls_certificate_free_credentials(it);
 }
 
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate_path,
@@ -278,12 +329,46 @@ base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certifi
     return identity;
 }
 
+TlsIdentity self_signed_identity() {
+    const auto must = [](int status) { GRAPEVINE_ASSERT(status >= 0, "GnuTLS can make a certificate"); };
+    constexpr std::string_view kName = "grapevine";
+    constexpr std::uint8_t kSerial = 1;
+    gnutls_x509_privkey_t raw = nullptr;
+    must(gnutls_x509_privkey_init(&raw));
+    const Key key(raw);
+    must(gnutls_x509_privkey_generate(raw, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0));
+    Chain chain;
+    gnutls_x509_crt_t& certificate = chain.certificates.emplace_back();
+    must(gnutls_x509_crt_init(&certificate));
+    must(gnutls_x509_crt_set_version(certificate, 3));
+    must(gnutls_x509_crt_set_key(certificate, raw));
+    must(gnutls_x509_crt_set_serial(certificate, &kSerial, 1));
+    must(gnutls_x509_crt_set_activation_time(certificate, 1));
+    must(gnutls_x509_crt_set_expiration_time(certificate, -1));  // Never (RFC 5280, section 4.1.2.5).
+    must(gnutls_x509_crt_set_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, kName.data(), kName.size()));
+    must(gnutls_x509_crt_set_basic_constraints(certificate, 0, -1));
+    must(gnutls_x509_crt_sign2(certificate, certificate, raw, GNUTLS_DIG_SHA256, 0));
+    TlsIdentity identity = no_identity();
+    must(gnutls_certificate_set_x509_key(identity.get(), &certificate, 1, raw));
+    return identity;
+}
+
+CertificateValidity validity_of(const TlsIdentity& identity) {
+    gnutls_datum_t der{};
+    Chain chain;
+    gnutls_x509_crt_t& certificate = chain.certificates.emplace_back();
+    const bool is_read = gnutls_x509_crt_init(&certificate) == 0 &&
+                         gnutls_certificate_get_crt_raw(identity.get(), 0, 0, &der) == 0 &&
+                         gnutls_x509_crt_import(certificate, &der, GNUTLS_X509_FMT_DER) == 0;
+    GRAPEVINE_ASSERT(is_read, "the certificate was read before");
+    return dates_of(certificate);
+}
+
 base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files) {
     auto identity = load_client_identity(files);
     if (!identity) return tl::unexpected(identity.error());
     auto stream = std::make_unique<TlsStream>(fd, GNUTLS_CLIENT, *identity);
-    if (const auto status = stream->expect(host, files.ca_file, std::move(*identity)); !status)
-        return tl::unexpected(status.error());
+    if (const auto status = stream->expect(host, files.ca_file); !status) return tl::unexpected(status.error());
     return stream;
 }
 

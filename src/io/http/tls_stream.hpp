@@ -10,8 +10,8 @@
 //  3. Trusted are the authorities of `ca_file`, or, without one, the system's. They are read when a server has to be
 //     judged and freed after: the system's store is 4 MB of memory and 5 to 10 ms on an ordinary core, once a
 //     connection.
-//  4. A client reads its files anew for each connection, so that renewed certificates need no restart. A server's
-//     certificate is the one that was loaded: a renewed one needs a restart.
+//  4. A client reads its files anew for each connection, so that renewed certificates need no restart. For servers,
+//     served_certificate.hpp does that.
 
 #include <filesystem>
 #include <memory>
@@ -34,19 +34,20 @@ struct TlsFiles {                            // PEM.
 // Whether the files can be read and used. The error names the file.
 base::Status check_tls_files(const TlsFiles& files);
 
-// A certificate's chain and its key.
-struct TlsIdentityFree {
-    void operator()(gnutls_certificate_credentials_st* it) const;
-};
-using TlsIdentity = std::unique_ptr<gnutls_certificate_credentials_st, TlsIdentityFree>;
+// A certificate's chain and its key. Its owners are a server, and the connections that began before a renewal.
+using TlsIdentity = std::shared_ptr<gnutls_certificate_credentials_st>;
 
 // Of a server. Files in PEM; the key's must be its owner's alone (as 0600), and links are followed. Errors name the
 // file.
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate, const std::filesystem::path& key);
+// A new key and a certificate that it has signed itself, for a server whose clients check neither.
+TlsIdentity self_signed_identity();
+// Of the first certificate of a server's chain.
+CertificateValidity validity_of(const TlsIdentity& identity);
 
 // `fd` outlives the stream. Errors: unusable files.
 base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files);
-// `fd` and `identity` outlive the stream.
+// `fd` outlives the stream.
 std::unique_ptr<ByteStream> open_tls_server(int fd, const TlsIdentity& identity);
 
 // For classes that use GnuTLS themselves: a session with the versions and ciphers of all of ours. `side` has GnuTLS's

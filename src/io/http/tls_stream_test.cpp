@@ -57,11 +57,12 @@ TEST_F(TlsStreamTest, AServerThatCannotProveItsNameIsRefused) {
     const auto expect = [](const std::string& outcome, const std::string& why) {
         EXPECT_TRUE(outcome.starts_with("tls: ") && outcome.find(why) != std::string::npos) << outcome;
     };
-    expect(ask(stranger_.issue("localhost"), "localhost", trusting(authority_)), "issuer is unknown");
-    expect(ask(authority_.issue("localhost"), "localhost", {}), "issuer is unknown");  // The system's authorities.
-    expect(ask(authority_.issue("elsewhere.example"), "localhost", trusting(authority_)), "does not match");
-    expect(ask(authority_.issue("localhost"), "127.0.0.1", trusting(authority_)), "does not match");
-    expect(ask(authority_.issue("localhost", Validity::expired), "localhost", trusting(authority_)), "expired");
+    expect(ask(stranger_.issue("localhost"), "localhost", trusting(authority_)), "not trusted");
+    expect(ask(authority_.issue("localhost"), "localhost", {}), "not trusted");  // The system's authorities.
+    expect(ask(authority_.issue("elsewhere.example"), "localhost", trusting(authority_)),
+           "another name ('elsewhere.example')");
+    expect(ask(authority_.issue("localhost"), "127.0.0.1", trusting(authority_)), "another name");
+    expect(ask(authority_.issue("localhost", Validity::expired), "localhost", trusting(authority_)), "expired on 2");
     expect(ask(authority_.issue("localhost", Validity::now, Purpose::client), "localhost", trusting(authority_)),
            "purpose");
 }

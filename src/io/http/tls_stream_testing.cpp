@@ -144,8 +144,9 @@ TestAuthority::~TestAuthority() = default;
 
 TestCertificate TestAuthority::issue(const std::string& host, Validity validity, Purpose purpose) {
     Keys keys;
-    const std::time_t end = std::time(nullptr) + (validity == Validity::now ? kDay : -kDay / 2);
-    keys.describe("test", end - 2 * kDay, end, static_cast<unsigned char>(++issued_ + 1));
+    const std::time_t end = std::time(nullptr) + (validity == Validity::expired ? -kDay / 2 : kDay);
+    keys.describe("test", end - 2 * kDay, validity == Validity::for_a_year ? end + 365 * kDay : end,
+                  static_cast<unsigned char>(++issued_ + 1));
     std::vector<unsigned char> ip;
     const std::string text = host_of(host, ip);
     must(ip.empty() ? gnutls_x509_crt_set_subject_alt_name(keys.certificate, GNUTLS_SAN_DNSNAME, text.data(),

@@ -25,7 +25,7 @@ public:
     TestAuthority& operator=(const TestAuthority&) = delete;
 
     [[nodiscard]] const std::string& file() const { return own_.certificate_file; }
-    enum class Validity : std::uint8_t { now, expired };
+    enum class Validity : std::uint8_t { now, expired, for_a_year };
     enum class Purpose : std::uint8_t { server, client };
     // For a DNS name, or an address in text.
     TestCertificate issue(const std::string& host, Validity validity = Validity::now,

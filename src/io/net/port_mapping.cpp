@@ -128,6 +128,7 @@ void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEf
     if (!client_ || client_->server().port != effect.port) {
         client_ =
             std::make_unique<HttpClient>(runtime_, HttpServer{false, paths::text(gateway_->router), effect.port, {}});
+        client_->set_proxy(std::nullopt);  // The router is next door.
         calls_.clear();
     }
     HttpRequest request;

@@ -35,7 +35,8 @@ base::Error bind_error(const base::SocketAddr& addr, int error) {
     const std::string subject = "address '" + addr.text() + "'";
     if (error == EADDRINUSE)
         return {base::ErrorCode::busy, subject + ": port " + std::to_string(addr.port) + " is in use"};
-    if (error == EADDRNOTAVAIL) return {base::ErrorCode::invalid, subject + ": is not an address of this machine"};
+    // Not `invalid`: at boot the address may still come, and a service manager has to try again.
+    if (error == EADDRNOTAVAIL) return {base::ErrorCode::failed, subject + ": is not an address of this machine"};
     return system_error(subject, "cannot be bound", error);
 }
 

@@ -230,7 +230,7 @@ TEST(UdpSocket, BindErrorsNameTheAddress) {
               "address '" + a->local().text() + "': port " + std::to_string(a->local().port) + " is in use");
     const auto foreign = UdpSocket::bind(SocketAddr::v4(203, 0, 113, 7, 0));
     ASSERT_FALSE(foreign);
-    EXPECT_EQ(foreign.error().code, base::ErrorCode::invalid);
+    EXPECT_EQ(foreign.error().code, base::ErrorCode::failed);
     EXPECT_EQ(foreign.error().message, "address '203.0.113.7:0': is not an address of this machine");
 }
 

@@ -11,7 +11,6 @@ namespace grapevine::io {
 namespace {
 
 constexpr std::size_t kServedClientsMax = 4096;
-constexpr std::uint16_t kAddressDiscoveryPort = 7842;  // iroh's default.
 
 }  // namespace
 
@@ -128,11 +127,11 @@ void NodeRelays::on_relayed(const RelayedBatch& batch) {
 void NodeRelays::on_reached_at(const std::vector<wire::RelayUrl>& relays) {
     reached_at_ = relays;
     announce();
-    auto at = links_->home_addr();
-    if (at && !configured_.empty()) {
-        at->port = kAddressDiscoveryPort;
-        stack_.discover_address(*at, runtime_.now());
-    }
+    way_.came();
+}
+
+void NodeRelays::on_discovery_at(const std::vector<base::SocketAddr>& addrs) {
+    stack_.discover_address(addrs, runtime_.now());
     way_.came();
 }
 

@@ -13,8 +13,7 @@
 //     A gateway whose mesh serves no relay is reached through one of another mesh, so that the nodes of its own learn
 //     of that: one relay is enough for a fabric.
 //  2. A node that needs none has no connection, no timer and no memory for it.
-//  3. A named relay is also asked at which address it sees this node, if nobody else has told. iroh's relays answer
-//     that, at a port of their own.
+//  3. A relay is also asked at which address it sees this node, if no peer tells that (stack/stack_discovery.cpp).
 //  4. A node can serve a relay itself, over TCP at the addresses and ports of its UDP sockets. It is its own home then,
 //     so that the mesh learns of it: one flag on one node that everybody reaches is enough. It has a URL for each IP
 //     version, since some have one of them only. Of a closed mesh, members alone may use it. The relay is told its
@@ -66,6 +65,7 @@ public:
 
     void on_relayed(const RelayedBatch& batch) override;
     void on_reached_at(const std::vector<wire::RelayUrl>& relays) override;
+    void on_discovery_at(const std::vector<base::SocketAddr>& addrs) override;
     void on_peer_gone(const wire::RelayUrl& relay, const base::EndpointId& peer) override;
 
 private:

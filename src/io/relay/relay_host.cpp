@@ -13,6 +13,7 @@
 #include <sys/uio.h>
 
 #include "io/net/sockaddr.hpp"
+#include "io/relay/discovery_host.hpp"
 
 namespace grapevine::io {
 
@@ -84,7 +85,6 @@ struct RelayHost::Socket {
     Ref ref;
     Fd fd;
     std::unique_ptr<TlsServerStream> tls;  // Null for plain TCP.
-    std::uint32_t identity = 0;
     std::uint32_t wanted = EPOLLIN;
     bool ready = false;    // The TLS handshake is over.
     bool blocked = false;  // Full.
@@ -107,8 +107,13 @@ RelayHost::~RelayHost() {
 }
 
 base::Status RelayHost::open() {
-    if (!config_.certificate_file.empty())
-        if (const auto status = load_identity(); !status) return status;
+    if (!config_.certificate_file.empty()) {
+        auto loaded = ServedCertificate::load(runtime_, config_.certificate_file, config_.key_file,
+                                              [this] { on_certificate_changed(); });
+        if (!loaded) return tl::unexpected(loaded.error());
+        certificate_ = std::move(*loaded);
+        on_certificate_changed();
+    }
     events_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
     if (!events_.valid()) return tl::unexpected(system_error("relay", "cannot wait for sockets", errno));
     for (const base::SocketAddr& addr : config_.listen)
@@ -135,34 +140,50 @@ base::Status RelayHost::listen(const base::SocketAddr& addr) {
     return begin_listening(events_.get(), listeners_.back().get(), listeners_.size() - 1, addr);
 }
 
-std::pair<std::filesystem::file_time_type, std::filesystem::file_time_type> RelayHost::file_times() const {
-    std::error_code ignored;
-    return {std::filesystem::last_write_time(config_.certificate_file, ignored),
-            std::filesystem::last_write_time(config_.key_file, ignored)};
+base::Status RelayHost::serve_discovery(const base::SocketAddr& addr) {
+    if (!discovery_)
+        discovery_ =
+            std::make_unique<DiscoveryHost>(runtime_, certificate_ ? certificate_->identity() : self_signed_identity());
+    return discovery_->listen(addr);
 }
 
-base::Status RelayHost::load_identity() {
-    loaded_times_ = file_times();
-    files_seen_ = runtime_.now();
-    auto loaded = load_tls_identity(config_.certificate_file, config_.key_file);
-    if (!loaded) return tl::unexpected(loaded.error());
-    const std::uint32_t next = identities_.empty() ? 1 : identities_.rbegin()->first + 1;
-    if (!identities_.empty() && identities_.rbegin()->second.users == 0)
-        identities_.erase(std::prev(identities_.end()));
-    identities_[next].tls = std::move(*loaded);
-    return {};
+std::vector<base::SocketAddr> RelayHost::discovery_bound() const {
+    return discovery_ ? discovery_->bound() : std::vector<base::SocketAddr>();
 }
 
-// Rule 3.
-void RelayHost::reload_identity() {
-    if (runtime_.now() - files_seen_ < kFilesInterval) return;
+void RelayHost::on_certificate_changed() {
+    if (discovery_) discovery_->set_identity(certificate_->identity());
+    server_.set_certificate(
+        {certificate_->validity().ends, !certificate_->problem().empty(), certificate_->is_invalid()});
+}
+
+void RelayHost::refresh_certificate() {
     files_seen_ = runtime_.now();
-    if (file_times() == loaded_times_) return;
-    if (const auto status = load_identity(); !status)
-        runtime_.log().write(LogLevel::error, "io.relay", "the former certificate stays: %s",
-                             status.error().message.c_str());
-    else
-        runtime_.log().write(LogLevel::info, "io.relay", "new certificate: '%s'", config_.certificate_file.c_str());
+    if (certificate_) certificate_->refresh();
+}
+
+bool RelayHost::is_due(Advice& advice, std::uint64_t failures) const {
+    if (std::exchange(advice.failures, failures) == failures) return false;
+    if (advice.given_at && runtime_.now() - *advice.given_at < kAdviceInterval) return false;
+    advice.given_at = runtime_.now();
+    return true;
+}
+
+// Rule 4.
+void RelayHost::advise() {
+    const auto warn = [this](const std::string& text) {
+        runtime_.log().write(LogLevel::warn, "io.relay", "%s", text.c_str());
+    };
+    if (is_due(about_url_, server_.counters().wrong_signatures))
+        warn(
+            "a client has signed a URL that this relay does not know as its own, as happens behind a reverse proxy or "
+            "a forwarded port: give `grapevine relay` each URL that clients use with --url");
+    if (is_due(about_upgrade_, server_.counters().lost_upgrades))
+        warn("a client's request came without its header Upgrade: " + std::string(relay::kPassUpgrade));
+    // That the certificate has expired is in the log already.
+    if (is_due(about_certificate_, certificates_refused_) && !certificate_->is_invalid())
+        warn("a client has refused the certificate '" + config_.certificate_file +
+             "': it must be for the name in the relay's URL, and from an authority that clients trust");
 }
 
 void RelayHost::on_events() {
@@ -176,6 +197,7 @@ void RelayHost::on_events() {
             on_event(Ref{event.data.u64}, event.events);
     }
     finish();
+    advise();
 }
 
 void RelayHost::accept_from(std::size_t listener) {
@@ -219,13 +241,10 @@ void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
     set_relay_option(fd.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, kKernelBytesMax);
     auto socket = std::make_unique<Socket>();
     socket->ref = *ref;
-    socket->ready = identities_.empty();
-    if (!identities_.empty()) {
-        reload_identity();
-        auto& [number, identity] = *identities_.rbegin();
-        socket->identity = number;
-        ++identity.users;
-        socket->tls = std::make_unique<TlsServerStream>(fd.get(), identity.tls, tls_spare_);
+    socket->ready = !certificate_;
+    if (certificate_) {
+        if (runtime_.now() - files_seen_ >= kFilesInterval) refresh_certificate();
+        socket->tls = std::make_unique<TlsServerStream>(fd.get(), certificate_->identity(), tls_spare_);
     }
     epoll_event event{};
     event.events = socket->wanted;
@@ -257,6 +276,7 @@ bool RelayHost::shake_hands(Socket& socket) {
     const StreamStep step = socket.tls->handshake();
     socket.ready = step.state == State::done;
     socket.blocked = socket.tls->has_unsent();
+    if (step.state == State::failed && socket.tls->was_certificate_refused()) ++certificates_refused_;
     if (step.state == State::closed || step.state == State::failed)
         close(socket.ref);
     else if (!socket.ready)
@@ -328,12 +348,7 @@ void RelayHost::drop(Ref ref) {
     Socket* const socket = find(ref);
     server_.disconnect(ref, runtime_.now());
     if (socket == nullptr) return;
-    if (socket->tls) {
-        if (socket->ready) socket->tls->close();
-        socket->tls.reset();
-        const auto identity = identities_.find(socket->identity);
-        if (--identity->second.users == 0 && std::next(identity) != identities_.end()) identities_.erase(identity);
-    }
+    if (socket->tls && socket->ready) socket->tls->close();
     sockets_[ref.value & kSlotMask].reset();
 }
 
@@ -399,6 +414,7 @@ void RelayHost::restart(base::Duration patience, std::function<void()> done) {
     for (const Fd& listener : listeners_)
         ::epoll_ctl(events_.get(), EPOLL_CTL_DEL, listener.get(), nullptr);
     listeners_.clear();
+    discovery_.reset();  // The next process needs the port.
     server_.restart(runtime_.now());
     gone_ = std::move(done);
     gone_task_ = runtime_.at(runtime_.now() + patience, base::Duration(0), [this] {

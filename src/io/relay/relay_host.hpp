@@ -8,14 +8,14 @@
 //     its share.
 //  2. Frames of one turn for one client go to its socket together. Large ones go at once, from where they were read,
 //     and so do all for which the relay has no memory.
-//  3. The certificate's files are looked at when a client comes, at most every kFilesInterval. If they changed, new
-//     connections use them; if they are unusable then, the former ones stay, and the log says why.
+//  3. A renewed certificate is used without a restart (http/served_certificate.hpp). Its files are also read when a
+//     client comes, at most every kFilesInterval.
+//  4. If clients fail in a way that the operator has to mend, the log says how: each way once in kAdviceInterval, since
+//     strangers can cause all of them.
 
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,8 +25,8 @@
 #include "base/socket_addr.hpp"
 #include "io/faults/relay_fault.hpp"
 #include "io/files/fd.hpp"
+#include "io/http/served_certificate.hpp"
 #include "io/http/tls_server_stream.hpp"
-#include "io/http/tls_stream.hpp"
 #include "io/loop/runtime.hpp"
 #include "relay/relay_server.hpp"
 
@@ -41,11 +41,14 @@ struct RelayHostConfig {
 // Another program has this TCP port.
 [[nodiscard]] bool is_taken_for_relay(const base::SocketAddr& addr);
 
+class DiscoveryHost;
+
 class RelayHost {
 public:
     static constexpr std::size_t kReadBytes = 256U * 1024U;
     static constexpr std::size_t kDirectBytes = 16U * 1024U;  // Rule 2.
-    static constexpr base::Duration kFilesInterval = std::chrono::seconds(10);
+    static constexpr base::Duration kFilesInterval = std::chrono::seconds(1);
+    static constexpr base::Duration kAdviceInterval = std::chrono::minutes(10);
     // Unsent bytes that the kernel takes for one client; the rest waits here, where it is limited for all together.
     static constexpr int kKernelBytesMax = 256 * 1024;
 
@@ -59,6 +62,12 @@ public:
     // `patience`.
     void restart(base::Duration patience, std::function<void()> done);
 
+    // Also tells clients their address there, over UDP (discovery_host.hpp). Errors: as UdpSocket::bind().
+    base::Status serve_discovery(const base::SocketAddr& addr);
+    [[nodiscard]] std::vector<base::SocketAddr> discovery_bound() const;
+    // Looks at the certificate's files now.
+    void refresh_certificate();
+
     // On purpose, until it is `none`. The ports stay taken. Clients begin anew when it ends.
     void set_fault(RelayFault fault);
 
@@ -69,17 +78,17 @@ public:
 private:
     using Ref = relay::RelayClientRef;
     struct Socket;
-    struct Identity {  // Of TLS, until its last connection ends.
-        TlsIdentity tls;
-        std::size_t users = 0;
+    struct Advice {  // Rule 4.
+        std::uint64_t failures = 0;
+        std::optional<base::TimePoint> given_at;
     };
 
     RelayHost(Runtime& runtime, RelayHostConfig config);
     base::Status open();
     base::Status listen(const base::SocketAddr& addr);
-    base::Status load_identity();
-    void reload_identity();
-    [[nodiscard]] std::pair<std::filesystem::file_time_type, std::filesystem::file_time_type> file_times() const;
+    void on_certificate_changed();
+    void advise();
+    [[nodiscard]] bool is_due(Advice& advice, std::uint64_t failures) const;
 
     void on_events();
     void accept_from(std::size_t listener);
@@ -105,8 +114,10 @@ private:
     relay::RelayServer server_;
     std::vector<Fd> listeners_;
     std::vector<base::SocketAddr> bound_;
-    std::map<std::uint32_t, Identity> identities_;  // The last one is the present one.
-    std::pair<std::filesystem::file_time_type, std::filesystem::file_time_type> loaded_times_;
+    std::unique_ptr<ServedCertificate> certificate_;  // Null for plain TCP.
+    std::unique_ptr<DiscoveryHost> discovery_;        // Null until it is served.
+    std::uint64_t certificates_refused_ = 0;
+    Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
     Fd events_;
     std::optional<WatchId> watch_;

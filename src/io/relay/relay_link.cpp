@@ -20,6 +20,12 @@ HttpServer relay_server_of(const wire::RelayUrl& url, const RelayLinksConfig& co
     return {place.https, std::move(place.host), place.port, {config.ca_file, {}, {}}};
 }
 
+std::optional<Proxy> relay_proxy(const wire::RelayUrl& url, const RelayTrust& trust, Log& log) {
+    const HttpServer server = relay_server_of(url, {});
+    if (!trust.is_named(url) && is_loopback_host(server.host)) return std::nullopt;
+    return proxy_for(server, server.https ? ProxiedProtocol::https : ProxiedProtocol::plain_websocket, log);
+}
+
 // Also the forms that the kernel connects with loopback: 0.0.0.0, [::] and IPv4 within IPv6.
 bool leads_to_loopback(const base::SocketAddr& addr) {
     constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // RFC 4291, 2.5.5.2.
@@ -70,9 +76,12 @@ RelayLink::RelayLink(Runtime& runtime, const RelayLinksConfig& config, const Rel
       ledger_(ledger),
       url_(std::move(url)),
       owner_(owner),
-      stream_(
-          runtime, relay_server_of(url_, config), {config.resolver, trust.filter_for(url_), {}},
-          {[this] { on_open(); }, [this] { on_ready(); }, [this](HttpError error) { fail(std::move(error.message)); }}),
+      stream_(runtime, relay_server_of(url_, config), {config.resolver, trust.filter_for(url_), {}, config.tcp_timeout},
+              {[this] { on_open(); }, [this] { on_ready(); },
+               [this](HttpError error) { on_not_opened(std::move(error)); }}),
+      proxy_(relay_proxy(url_, trust, runtime.log())),
+      certificate_(runtime, [this] { owner_.on_link_changed(*this); }),
+      health_(runtime, config.health, url_.text),
       since_(runtime.now()),
       used_(runtime.now()) {}
 
@@ -96,6 +105,10 @@ void RelayLink::set_state(RelayLinkState state) {
     if (state == state_) return;
     state_ = state;
     since_ = runtime_.now();
+    if (state != RelayLinkState::idle && state != RelayLinkState::connected) return;
+    unreachable_at_.reset();
+    is_overdue_ = false;
+    proxy_error_.clear();
 }
 
 bool RelayLink::is_used() const {
@@ -109,13 +122,22 @@ void RelayLink::keep(Keep keep) {
 
 void RelayLink::connect() {
     set_state(RelayLinkState::connecting);
-    if (!owner_.may_connect(url_)) return fail("only other nodes named it, and too many such relays were tried lately");
+    attempt_began_ = runtime_.now();
+    if (!unreachable_at_) unreachable_at_ = attempt_began_ + config_.unreachable_after;
+    if (!owner_.may_connect(url_))
+        return fail("only other nodes named it, and too many such relays were tried lately", Failure::refused);
     ledger_.set_now(runtime_.now());
     life_ = telemetry::Life(ledger_, telemetry::Kind::relay_link);
-    stream_.open(runtime_.now() + config_.connect_timeout);
+    stream_.open(runtime_.now() + config_.connect_timeout, bypasses_proxy_ ? std::nullopt : proxy_);
+}
+
+void RelayLink::on_not_opened(HttpError error) {
+    const bool is_refusal = error.failure == HttpFailure::tls || error.failure == HttpFailure::proxy;
+    fail(std::move(error.message), is_refusal ? Failure::refused : Failure::away);
 }
 
 void RelayLink::on_open() {
+    certificate_.on_seen(stream_.certificate());
     relay::RelayClientConfig config = config_.client;
     config.token = token();
     config.versions = trust_.is_named(url_) ? relay::ClientVersions::v3_and_v2 : relay::ClientVersions::only_v3;
@@ -171,13 +193,7 @@ bool RelayLink::take(const relay::RelayClientEvent& event) {
                               return true;
                           },
                           [&](const relay::RelayAnswered& it) {
-                              round_trip_ = round_trip_ ? (*round_trip_ * 7 + it.round_trip) / 8 : it.round_trip;
-                              if (state_ == RelayLinkState::connecting) {
-                                  error_.clear();
-                                  set_state(RelayLinkState::connected);
-                                  owner_.on_link_works(*this);
-                              }
-                              owner_.on_link_changed(*this);
+                              on_answered(it.round_trip);
                               return true;
                           },
                           [&](const wire::RelayPeerGone& it) {
@@ -194,11 +210,28 @@ bool RelayLink::take(const relay::RelayClientEvent& event) {
                               return true;
                           },
                           [&](const relay::RelayFailed& it) {
-                              fail(it.why);
+                              fail(it.why, it.is_refusal ? Failure::refused : Failure::away, it.silence);
                               return false;
                           },
                       },
                       event);
+}
+
+void RelayLink::on_answered(base::Duration round_trip) {
+    round_trip_ = round_trip_ ? (*round_trip_ * 7 + round_trip) / 8 : round_trip;
+    if (state_ == RelayLinkState::connecting) {
+        error_.clear();
+        has_worked_ = true;
+        set_state(RelayLinkState::connected);
+        owner_.on_link_works(*this);
+    }
+    if (keep_) certificate_.check(stream_);
+    owner_.on_link_changed(*this);
+}
+
+void RelayLink::report_health(RelayHealth::Need need) {
+    const std::string outage = !is_overdue_ ? "" : error_.empty() ? "it does not answer" : error_;
+    health_.report(keep_ ? need : RelayHealth::Need::no, outage, certificate_.problem());
 }
 
 void RelayLink::on_status(wire::RelayStatus status) {
@@ -227,14 +260,33 @@ void RelayLink::end() {
     set_state(RelayLinkState::idle);
 }
 
-void RelayLink::fail(std::string why) {
+// Rules 2 and 3.
+void RelayLink::note_failure(std::string why, base::Duration silence) {
+    const bool is_attempt = state_ != RelayLinkState::connected;
+    if (!is_attempt) {
+        unreachable_at_ = runtime_.now() + restart_pause_.value_or(base::Duration(0)) +
+                          std::max(config_.unreachable_after - silence, config_.tcp_timeout);
+    }
     error_ = restart_pause_ ? "restarts" : std::move(why);
+    if (!is_attempt || !proxy_ || trust_.is_named(url_)) return;
+    if (!bypasses_proxy_)
+        proxy_error_ = error_;
+    else if (!proxy_error_.empty())
+        error_ = proxy_error_;  // Where there is a proxy, direct attempts usually fail, and say less.
+    bypasses_proxy_ = !bypasses_proxy_;
+}
+
+void RelayLink::fail(std::string why, Failure failure, base::Duration silence) {
+    note_failure(std::move(why), silence);
     // Not before: a relay that accepts us and ends at once is as bad as one that does not.
     if (state_ == RelayLinkState::connected && runtime_.now() - since_ >= kStableAfter) backoff_.reset();
+    if (!has_worked_ && !trust_.is_named(url_)) failure = Failure::refused;  // Rule 1.
+    // The time that an attempt has taken counts as waiting.
+    const base::TimePoint from = state_ == RelayLinkState::connected ? runtime_.now() : attempt_began_;
     disconnect();
     if (is_used()) {
         const base::Duration pause = std::exchange(restart_pause_, std::nullopt).value_or(base::Duration(0));
-        retry_ = runtime_.now() + pause + backoff_.next(rng_);
+        retry_ = std::max(from + backoff_.next(rng_, failure), runtime_.now()) + pause;
         set_state(RelayLinkState::waiting);
     } else {
         set_state(RelayLinkState::idle);
@@ -244,7 +296,10 @@ void RelayLink::fail(std::string why) {
 
 void RelayLink::send(const wire::RelayDatagrams& datagrams) {
     used_ = runtime_.now();
-    if (client_ && client_->accepted()) return client_->send(datagrams);
+    if (client_ && client_->accepted()) {
+        if (client_->note_sent(used_)) owner_.on_link_changed(*this);
+        return client_->send(datagrams);
+    }
     enqueue(datagrams);
     if (state_ == RelayLinkState::idle) connect();
 }
@@ -307,6 +362,7 @@ void RelayLink::check() {
 void RelayLink::on_deadline() {
     const base::TimePoint now = runtime_.now();
     drop_late();
+    is_overdue_ = unreachable_at_ && now >= *unreachable_at_;
     if (client_) {
         client_->on_deadline(now);
         if (!take_events()) return;
@@ -325,6 +381,7 @@ std::optional<base::TimePoint> RelayLink::next_deadline() const {
     std::optional<base::TimePoint> next;
     if (client_) next = client_->next_deadline();
     if (state_ == RelayLinkState::waiting) next = retry_;
+    if (!is_overdue_) next = base::earliest(next, unreachable_at_);
     if (!queue_.empty()) next = base::earliest(next, queue_.front().since + config_.queued_for);
     if (state_ != RelayLinkState::idle && !keep_ && queue_.empty())
         next = base::earliest(next, used_ + config_.idle_for);

@@ -1,6 +1,15 @@
 #pragma once
 
 // One relay of a node: connects, connects again when the connection ends, and keeps datagrams while it is connecting.
+//
+// Rules
+//  1. A relay that is away is tried again soon (relay::RelayBackoff), if the user named it or it has worked. Any other
+//     one may be a third party's machine, and gets the long pauses.
+//  2. A relay is unreachable if it has not answered for `unreachable_after`, and new attempts had `tcp_timeout`
+//     of that. The pause that a restarting relay asked for does not count.
+//  3. A relay that the user named is reached through the proxy of the environment, if there is one (http/proxy.hpp).
+//     Any other one may be in the own network, which the proxy does not reach: attempts through the proxy and direct
+//     ones take turns until one works.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +23,8 @@
 #include "base/rng.hpp"
 #include "io/http/client_stream.hpp"
 #include "io/loop/runtime.hpp"
+#include "io/relay/certificate_watch.hpp"
+#include "io/relay/relay_health.hpp"
 #include "relay/relay_client.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/relay.hpp"
@@ -27,10 +38,14 @@ struct RelayLinksConfig {
     std::string ca_file;  // PEM; empty: the system's authorities.
     ResolverOptions resolver;
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
-    base::Duration queued_for = std::chrono::seconds(3);        // Datagrams while there is no connection, as iroh.
-    std::size_t queued_bytes_max = 256U * 1024U;                // For each relay; the oldest are dropped beyond.
-    base::Duration idle_for = std::chrono::seconds(60);         // Then a connection that was made on demand ends.
-    base::Duration measure_interval = std::chrono::minutes(5);  // Of latencies, with more relays than are kept.
+    // TCP repeats its SYN after 1, 3 and 7 s. A new attempt finds a host that is back sooner than the last of these.
+    base::Duration tcp_timeout = std::chrono::seconds(3);
+    base::Duration unreachable_after = std::chrono::seconds(7);  // Rule 2; longer than a restart of a service takes.
+    base::Duration queued_for = std::chrono::seconds(3);         // Datagrams while there is no connection, as iroh.
+    std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
+    base::Duration idle_for = std::chrono::seconds(60);          // Then a connection that was made on demand ends.
+    base::Duration measure_interval = std::chrono::minutes(5);   // Of latencies, with more relays than are kept.
+    telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
 };
 
 // Which relays are trusted (relay_links.hpp, rule 5).
@@ -112,6 +127,11 @@ public:
     // What went wrong last; empty again once the relay works.
     [[nodiscard]] const std::string& error() const { return error_; }
     [[nodiscard]] relay::RelayClientCounters counters() const;
+    // Of the last attempt.
+    [[nodiscard]] const std::optional<Proxy>& proxy() const { return stream_.proxy(); }
+    [[nodiscard]] const std::string& certificate_problem() const { return certificate_.problem(); }
+    // Raises and clears the issues of this relay.
+    void report_health(RelayHealth::Need need);
 
 private:
     struct Queued {
@@ -128,7 +148,11 @@ private:
     bool take_events();
     bool take(const relay::RelayClientEvent& event);
     void on_status(wire::RelayStatus status);
-    void fail(std::string why);
+    using Failure = relay::RelayBackoff::Failure;
+    void on_answered(base::Duration round_trip);
+    void on_not_opened(HttpError error);
+    void fail(std::string why, Failure failure = Failure::away, base::Duration silence = {});
+    void note_failure(std::string why, base::Duration silence);
     void disconnect();
     void enqueue(const wire::RelayDatagrams& datagrams);
     void drop_late();
@@ -145,6 +169,9 @@ private:
     const wire::RelayUrl url_;
     RelayLinkOwner& owner_;
     ClientStream stream_;
+    const std::optional<Proxy> proxy_;  // Rule 3.
+    CertificateWatch certificate_;
+    RelayHealth health_;
     telemetry::Life life_;
     std::optional<relay::RelayClient> client_;
     relay::RelayClientCounters former_;  // Of the connections before, and of this queue.
@@ -156,6 +183,12 @@ private:
     std::optional<base::Duration> restart_pause_;  // What a relay that restarts asked for.
     std::optional<base::Duration> round_trip_;     // Smoothed.
     std::string error_;
+    std::string proxy_error_;  // Of the last attempt through the proxy.
+    base::TimePoint attempt_began_;
+    std::optional<base::TimePoint> unreachable_at_;  // Rule 2; absent while the relay works.
+    bool is_overdue_ = false;                        // `unreachable_at_` has passed.
+    bool has_worked_ = false;
+    bool bypasses_proxy_ = false;  // In the next attempt.
     std::deque<Queued> queue_;
     std::size_t queued_bytes_ = 0;
     std::optional<TaskId> read_again_;

@@ -151,6 +151,13 @@ bool RelayLinks::may_connect(const wire::RelayUrl& relay) {
 
 void RelayLinks::on_link_works(RelayLink& link) {
     if (!trust_.is_named(link.url())) trials_.worked(link.url(), runtime_.now());
+    const auto addr = link.addr();
+    if (!addr || addr->is_loopback() || (home_ && home_ != link.url())) return;
+    std::vector addrs{*addr};
+    addrs.front().port = quic::kAddressDiscoveryPort;
+    // A node that serves a relay answers at its own port. Such a relay has no TLS.
+    if (!wire::relay_place(link.url()).https && addr->port != quic::kAddressDiscoveryPort) addrs.push_back(*addr);
+    listener_.on_discovery_at(addrs);
 }
 
 void RelayLinks::update_later() {
@@ -169,6 +176,10 @@ void RelayLinks::update() {
         measure_all();
     }
     choose();
+    for (const auto& [url, link] : links_) {
+        const bool is_needed = !home_ || home_ == url || trust_.is_named(url);  // Rule 6.
+        link->report_health(is_needed ? RelayHealth::Need::yes : RelayHealth::Need::no);
+    }
     drop_links();
     arm();
 }
@@ -226,7 +237,7 @@ void RelayLinks::note_home(std::optional<wire::RelayUrl> home) {
     if (home_)
         runtime_.log().write(LogLevel::info, "io.relay", "home relay: %s", base::printable(home_->text).c_str());
     else
-        runtime_.log().write(LogLevel::warn, "io.relay", "no relay answers");
+        runtime_.log().write(LogLevel::info, "io.relay", "no relay answers");
 }
 
 void RelayLinks::drop_links() {
@@ -276,6 +287,8 @@ void RelayLinks::measure(Candidate& candidate) {
     const wire::RelayPlace place = wire::relay_place(candidate.url);
     candidate.probe = std::make_unique<HttpClient>(runtime_, probed_server(place, config_.ca_file), config_.resolver,
                                                    trust_.filter_for(candidate.url));
+    // By the way that its link takes. Without a link, that of HttpClient is a good guess.
+    if (const RelayLink* link = find(candidate.url)) candidate.probe->set_proxy(link->proxy());
     candidate.probe_began = runtime_.now();
     HttpRequest request;
     request.path = place.path + "ping";
@@ -318,6 +331,8 @@ std::vector<RelayRow> RelayLinks::rows() const {
         row.since = link->since();
         row.counters = link->counters();
         row.error = link->error();
+        if (link->state() == RelayLinkState::connected && link->proxy()) row.proxy = link->proxy()->text();
+        if (link->state() == RelayLinkState::connected) row.certificate = link->certificate_problem();
     }
     return rows;
 }

@@ -17,6 +17,7 @@
 //     others cannot choose what we request, its URL must be no more than scheme, host and port, and on loopback it is
 //     refused, unless this node is there, too. Datagrams for other relays are dropped and counted. How many of these
 //     relays are tried, in all and at one host, is limited (relay/trial_budget.hpp).
+//  6. The node needs a relay that it keeps if the user named it, or if it has no home (relay_health.hpp).
 
 #include <cstddef>
 #include <cstdint>
@@ -56,6 +57,9 @@ public:
     // The relays through which this node can be reached now: the home, if there is one, and then the spare one. Only
     // changes are told.
     virtual void on_reached_at(const std::vector<wire::RelayUrl>& relays) = 0;
+    // A relay has connected, and may answer QUIC address discovery at one of these addresses. Not told of relays on
+    // loopback or behind a proxy, nor of others while there is a home.
+    virtual void on_discovery_at(const std::vector<base::SocketAddr>& /*addrs*/) {}
     // A peer that had sent us datagrams through this relay is not connected to it any more.
     virtual void on_peer_gone(const wire::RelayUrl& relay, const base::EndpointId& peer) = 0;
 };
@@ -68,7 +72,9 @@ struct RelayRow {
     std::optional<base::Duration> latency;
     base::TimePoint since;  // Of the state.
     relay::RelayClientCounters counters;
-    std::string error;  // What went wrong last, in words; empty if all is well.
+    std::string error;        // What went wrong last, in words; empty if all is well.
+    std::string proxy;        // Proxy::text() of the one that the connection uses.
+    std::string certificate;  // CertificateValidity::problem().
 };
 
 struct RelayLinksCounters {
@@ -100,11 +106,6 @@ public:
     void on_network_changed();
 
     [[nodiscard]] const std::optional<wire::RelayUrl>& home() const { return home_; }
-    // Where the home relay is, while it is connected.
-    [[nodiscard]] std::optional<base::SocketAddr> home_addr() const {
-        const RelayLink* link = home_ ? find(*home_) : nullptr;
-        return link != nullptr ? link->addr() : std::nullopt;
-    }
     [[nodiscard]] std::vector<RelayRow> rows() const;
     [[nodiscard]] RelayLinksCounters counters() const;
 

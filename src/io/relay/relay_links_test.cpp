@@ -186,7 +186,7 @@ TEST_F(RelayLinksTest, ARelayThatIsWrongIsNamedAndAnotherIsTaken) {
         return ServedAnswer{request.path == "/ping" ? http_answer(200) : std::string(9000, 'x')};
     });
     const std::vector<std::pair<wire::RelayUrl, std::string>> wrong = {
-        {url_of(web.port()), "refuses the connection: 200 Words"},
+        {url_of(web.port()), "answers with a web page, as a captive portal does (200 Words)"},
         {url_of(endless.port()), "HTTP: the head is longer than 8192 bytes"},
         {url_of(closed_port()), "Connection refused"},
         {*wire::RelayUrl::parse("https://127.0.0.1:" + std::to_string(web.port())), "TLS"},

@@ -164,7 +164,8 @@ base::Result<std::string> load_or_mint_token(const std::filesystem::path& direct
 base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     auto collector = collector_options(parsed, kListen, kStore);
     if (!collector) return tl::unexpected(collector.error());
-    auto identity = identity_of(parsed, collector->listen);
+    // Unusable files end the start before anything is written.
+    const auto identity = identity_of(parsed, collector->listen);
     if (!identity) return tl::unexpected(identity.error());
     auto hosts = hosts_of(parsed, collector->listen);
     if (!hosts) return tl::unexpected(hosts.error());
@@ -186,7 +187,8 @@ base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     out.config.token = std::move(*token);
     out.config.fabric = parsed.text("--fabric", "default");
     out.config.pages = pages_of(parsed);
-    out.config.identity = std::move(*identity);
+    out.config.certificate_file = parsed.text("--tls-cert");
+    out.config.key_file = parsed.text("--tls-key");
     out.config.hosts = std::move(*hosts);
     return out;
 }

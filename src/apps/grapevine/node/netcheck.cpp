@@ -20,6 +20,8 @@ namespace {
 
 using boost::json::object;
 
+constexpr std::size_t kReasonShown = 1000;  // Characters; more than any reason has.
+
 std::string list_in(const object& from, std::string_view key) {
     std::string out;
     if (const boost::json::value* list = from.if_contains(key); list != nullptr && list->is_array())
@@ -77,7 +79,9 @@ std::string relay_text(const object& row) {
     if (row.contains("latency_us")) out += ", " + milliseconds_text(real_in(row, "latency_us"));
     if (flag_in(row, "home")) out += ", home";
     if (flag_in(row, "spare")) out += ", spare";
-    if (row.contains("error")) out += ", " + base::printable(text_in(row, "error"));
+    if (row.contains("proxy")) out += ", through " + base::printable(text_in(row, "proxy"), kReasonShown);
+    if (row.contains("certificate")) out += ", its certificate " + base::printable(text_in(row, "certificate"));
+    if (row.contains("error")) out += ", " + base::printable(text_in(row, "error"), kReasonShown);
     return out;
 }
 

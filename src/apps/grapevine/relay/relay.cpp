@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "io/loop/orphans.hpp"
 #include "io/net/announced_addrs.hpp"
 #include "io/relay/relay_host.hpp"
+#include "quic/quic_types.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -106,17 +108,50 @@ void name_by_addresses(const cli::Parsed& parsed, io::RelayHost& host) {
     host.server().set_urls(urls);
 }
 
+// At the port where clients ask, on each address that leads to other machines. A relay works without it.
+void serve_default_discovery(io::RelayHost& host, io::Log& log) {
+    std::set<base::SocketAddr> addresses;
+    for (base::SocketAddr address : host.bound()) {
+        address.port = quic::kAddressDiscoveryPort;
+        if (!address.is_loopback()) addresses.insert(address);
+    }
+    for (const base::SocketAddr& address : addresses)
+        if (const auto served = host.serve_discovery(address); !served)
+            log.write(io::LogLevel::warn, "io.relay",
+                      "no address discovery, so clients behind routers may stay relayed: %s",
+                      served.error().message.c_str());
+}
+
+base::Status serve_discovery(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log) {
+    const std::vector<std::string> given = parsed.list("--discovery");
+    if (given.empty()) serve_default_discovery(host, log);
+    if (given.size() == 1 && given.front() == "off") return {};
+    if (given.size() > kListensMax) return base::invalid("--discovery: at most " + std::to_string(kListensMax));
+    for (const std::string& text : given) {
+        const auto address = base::SocketAddr::parse(text);
+        if (!address) return base::invalid("--discovery: " + address.error().message);
+        if (const auto served = host.serve_discovery(*address); !served) return served;
+    }
+    return {};
+}
+
 std::string relay_ready_line(const cli::Parsed& parsed, const io::RelayHost& host) {
     const std::string scheme = scheme_of(parsed);
     if (parsed.has("--json")) {
         boost::json::array urls;
         for (const base::SocketAddr& address : host.bound())
             urls.emplace_back(scheme + address.text() + '/');
-        return cli::json_line({{"event", "ready"}, {"urls", std::move(urls)}, {"pid", ::getpid()}});
+        boost::json::array discovery;
+        for (const base::SocketAddr& address : host.discovery_bound())
+            discovery.emplace_back(address.text());
+        return cli::json_line(
+            {{"event", "ready"}, {"urls", std::move(urls)}, {"discovery", std::move(discovery)}, {"pid", ::getpid()}});
     }
     std::string text;
     for (const base::SocketAddr& address : host.bound())
         text += "relay at " + scheme + address.text() + "/\n";
+    for (const base::SocketAddr& address : host.discovery_bound())
+        text += "address discovery at " + address.text() + " (UDP)\n";
     return text;
 }
 
@@ -136,10 +171,17 @@ int run_relay(const cli::Parsed& parsed) {
     auto started = io::RelayHost::start(runtime, std::move(*config));
     if (!started) return cli::fail_with(started.error());
     io::RelayHost& host = **started;
+    if (const auto served = serve_discovery(parsed, host, runtime.log()); !served)
+        return cli::fail_with(served.error());
     name_by_addresses(parsed, host);
+    // At boot, addresses may come after this start.
+    const io::InterfaceWatch interfaces(runtime, [&] { name_by_addresses(parsed, host); });
     bool ending = false;
     runtime.on_signal({SIGINT, SIGTERM, SIGHUP}, [&](int signal) {
-        if (signal == SIGHUP) return reload_access(parsed, host, runtime.log());
+        if (signal == SIGHUP) {
+            host.refresh_certificate();
+            return reload_access(parsed, host, runtime.log());
+        }
         if (std::exchange(ending, true)) return runtime.stop();
         host.restart(kRestartPatience, [&runtime] { runtime.stop(); });
     });
@@ -162,12 +204,15 @@ Command relay_command() {
             "Serves until SIGTERM or Ctrl-C, and then tells its clients to come back. Everyone who reaches it may "
             "use it unless --access names a file. Each line of that file is the public key of a node, or `token "
             "WORD` for clients that bring this word; SIGHUP reads the file again. A new certificate is noticed "
-            "without a signal. /metrics has the figures, /healthz says ok.",
+            "without a signal. /metrics has the figures, /healthz says ok while the certificate is valid.",
         .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
         .flags =
             {{"--listen", cli::Arity::many, "ADDR:PORT", "where to listen; port 0 chooses", kRelayListen},
              {"--url", cli::Arity::many, "URL",
               "by which clients know this relay, if not by an address of this machine (docs/relay.md)"},
+             {"--discovery", cli::Arity::many, "ADDR:PORT",
+              "where to tell clients their address, over UDP, or off (default: port 7842 of each --listen but "
+              "loopback)"},
              {"--tls-cert", cli::Arity::one, "FILE", "speak TLS with this certificate chain, PEM; needs --tls-key"},
              {"--tls-key", cli::Arity::one, "FILE", "its key, PEM, readable by its owner alone (0600)"},
              {"--access", cli::Arity::one, "FILE", "who may use it, readable by its owner alone (default: everyone)"},
