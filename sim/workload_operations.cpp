@@ -25,7 +25,7 @@ constexpr std::array kOperations{
     Operation{"ping", 5, operation::ping, "Stack::ping Node::ping"},
     Operation{"look", 4, operation::look,
               "Stack::node Stack::neighbors "
-              "Stack::why Stack::cut_off Stack::id "
+              "Stack::why Stack::cut_off Stack::id Stack::failing Stack::missed_fabric_seeds "
               "Stack::figures Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::turned_away Stack::seeds "
               "Stack::twin "
               "Node::name Node::directory Node::resolve Node::why_not Node::watched "
@@ -71,6 +71,7 @@ constexpr std::array kOtherwise{
             "Stack::leak_limits, which compares the two; the world, when a process ends"},
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
+    Covered{"Stack::on_relay_up", "sim/reach_test.cpp: only there do nodes have connections to relays"},
     Covered{"Stack::discover_address", "tests/nat_relay_test.py"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "

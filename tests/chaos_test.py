@@ -48,7 +48,9 @@ def clients_leave_a_relay_that_fails(home):
         for primitive in ("relay-killed", "relay-drops"):
             cli.wait_until(lambda: all(relays_of(node) == 2 for node in up.ready("mesh1", "broker")), 60, "two relays each")
             result = up.chaos("run", primitive)
-            assert result["verdict"] == "passed" and len(result["noticed"]) == 2, result
+            observers = {noticed["observer"] for noticed in result["noticed"]}  # Also gateways whose home it is.
+            assert result["verdict"] == "passed", result
+            assert observers >= {node["name"] for node in up.ready("mesh1", "broker")}, result
 
 
 def the_console_neither_fails_a_trial_nor_is_misled(home):

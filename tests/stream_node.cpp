@@ -173,6 +173,7 @@ grapevine::Handler take_orders(grapevine::Node& node) {
         std::istringstream words(std::string(incoming.payload.begin(), incoming.payload.end()));
         Order order;
         words >> order.receiver >> order.bytes >> order.rate;
+        if (order.bytes == 0) return answer({});  // No order.
         const std::string to = order.receiver;
         const auto opened = node.open_stream(
             to, kOpenDeadline, std::make_unique<Sender>(node.loop(), std::move(order)),

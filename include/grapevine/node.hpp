@@ -35,7 +35,7 @@ struct NodeOptions {
     /// which stands for the bound port. For a forwarded port, or a choice among many addresses.
     std::vector<std::string> advertise{};
     /// Relays ("https://relay.example/"), of which the nearest is kept connected: others reach this node through it
-    /// where no direct way leads to it. None: one that the mesh uses, if this node is behind a NAT.
+    /// where no direct way leads to it. None: one that the mesh uses, if there is any.
     std::vector<std::string> relays{};
     std::filesystem::path relay_ca{};  ///< As EndpointOptions::relay_ca.
     bool serve_relay = false;  ///< Be a relay for others, over TCP at the same port; for a node that everybody reaches.
@@ -77,6 +77,10 @@ struct NodeOptions {
     /// spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends after 30
     /// intervals, or after the peer's timeout if that is shorter.
     std::chrono::milliseconds probe_interval{1000};
+    /// What everybody may use although the mesh is closed: any of `alpns`, and gossip topics (64 hex characters, lower
+    /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
+    /// message within the last ten seconds.
+    std::vector<std::string> open{};
 };
 
 /// One row of the directory: a node as this node knows it.

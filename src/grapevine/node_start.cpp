@@ -79,6 +79,11 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
     if (!bind) return tl::unexpected(bind.error());
     auto advertise = parse_all(options.advertise, parse_advertised);
     if (!advertise) return tl::unexpected(advertise.error());
+    for (const std::string& name : options.open) {
+        const auto topic = base::TopicId::parse(name);
+        if (std::ranges::count(options.alpns, name) == 0 && (!topic || topic->hex() != name))
+            return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a topic");
+    }
     io::HostConfig config;
     if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
         return tl::unexpected(set.error());
@@ -208,6 +213,7 @@ base::Status NodeStart::create() {
     const auto admission = admission_config(options_, data_dir_ ? &data_dir_->path() : nullptr, loop_.runtime());
     if (!admission) return fail_step(std::move(span), admission.error());
     config->stack.mesh->admission = *admission;
+    config->stack.mesh->admission.open = options_.open;
     if (const auto checked = node::check_admission(key_->id(), *config->stack.mesh); !checked) {
         if (!options_.authority.empty()) return fail_step(std::move(span), checked.error());
         // Rule 5 of node_admission.hpp.

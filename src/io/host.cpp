@@ -221,6 +221,7 @@ std::vector<base::SocketAddr> Host::bound() const {
 void Host::find_addrs() {
     const auto interfaces = interfaces_ ? interface_addrs() : std::vector<InterfaceAddr>();
     announced_ = announced_addrs(bound(), advertise_, interfaces, announced_);
+    sources_ = source_addrs(bound(), advertise_, interfaces);
     stack_->set_local_addrs(local_addrs(bound(), interfaces), now());
 }
 
@@ -368,7 +369,7 @@ bool Host::report_events() {
         note_flow(*this, *event);
         listener_.on_event(*event);
     }
-    if (has_directory_changed) relays_->refresh();
+    if (has_directory_changed) relays_->on_directory_changed();
     return report_health() || reported > 0;
 }
 
@@ -448,8 +449,13 @@ void Host::send(const quic::Transmit& batch) {
     transmit(batch);
 }
 
-void Host::transmit(const quic::Transmit& batch) {
+void Host::transmit(quic::Transmit batch) {
     if (paths::is_relayed(batch.remote)) return relays_->send(batch);
+    for (const base::SocketAddr& source : sources_) {
+        if (source.family != batch.remote.family || !batch.local.is_unspecified() || batch.remote.is_loopback())
+            continue;
+        batch.local = {source.family, source.ip, batch.local.port != 0 ? batch.local.port : source.port};
+    }
     Socket* socket = socket_for(batch);
     if (socket == nullptr) {
         if (!side_sockets_.send(batch.local.port, batch)) ++unroutable_;

@@ -155,7 +155,7 @@ private:
     void sample_load();
     void judge_lag();
     void send(const quic::Transmit& batch);
-    void transmit(const quic::Transmit& batch);
+    void transmit(quic::Transmit batch);
     Socket* socket_for(const quic::Transmit& batch);
     void open_side_sockets();
     void await_writable(Socket& socket);
@@ -180,6 +180,7 @@ private:
     SideSockets side_sockets_;
     std::vector<base::SocketAddr> advertise_;
     std::vector<base::SocketAddr> announced_;
+    std::vector<base::SocketAddr> sources_;  // announced_addrs.hpp
     std::unique_ptr<stack::Stack> stack_;
     std::unique_ptr<NodeRelays> relays_;
     PacketFaultCounters fault_counters_;

@@ -7,9 +7,11 @@
 
 namespace grapevine::node {
 
-void HolePunching::seek(const base::EndpointId& peer, Work& work) {
+void HolePunching::seek(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh, Work& work) {
     ++counters_.sought;
-    BeginExchange begin{work.next_exchange(), peer, own_word_to(peer)};
+    wire::PunchMe punch = own_word_to(peer);
+    punch.fresh = fresh;
+    BeginExchange begin{work.next_exchange(), peer, std::move(punch)};
     begin.since_0_2 = true;
     work.tell(std::move(begin));
 }
@@ -25,15 +27,14 @@ void HolePunching::locate(const base::EndpointId& via, const base::EndpointId& w
     ++counters_.locates;
     BeginExchange begin{work.next_exchange(), via, wire::Locate{who}};
     begin.since_0_2 = true;
-    begin.members_only = true;
     locating_[begin.exchange] = who;
     work.tell(std::move(begin));
 }
 
 std::optional<Terms> HolePunching::terms(const wire::MeshFrame& frame) const {
-    if (std::holds_alternative<wire::Locate>(frame)) return Terms{admission::FrameClass::probe, true};
     if (std::holds_alternative<wire::Located>(frame)) return Terms{};
-    const bool ours = std::holds_alternative<wire::PunchMe>(frame) || std::holds_alternative<wire::Introduce>(frame);
+    const bool ours = std::holds_alternative<wire::PunchMe>(frame) || std::holds_alternative<wire::Introduce>(frame) ||
+                      std::holds_alternative<wire::Locate>(frame);
     return ours ? std::optional(Terms{admission::FrameClass::probe}) : std::nullopt;
 }
 
@@ -54,7 +55,7 @@ void HolePunching::on_punch_me(const Peer& from, ExchangeId exchange, wire::Punc
         work.tell(OpenNats{std::move(punch.addresses), punch.who});
         return work.tell(EndExchange{exchange});
     }
-    work.tell(SuggestPaths{from.id, std::move(punch.addresses), punch.ports});
+    work.tell(SuggestPaths{from.id, std::move(punch.addresses), punch.ports, punch.fresh});
     if (exchange.is_ours()) return;
     ++counters_.answered;
     work.tell(SendFrame{exchange, own_word_to(from.id)});
@@ -66,7 +67,7 @@ void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::
     ++counters_.located_for_others;
     work.tell(TellWhere{exchange, from.id, locate.who});
     const bool is_linked = locate.who == from.id || locate.who == self_ || is_neighbor_(locate.who);
-    if (is_linked || !dialled_for_others_.take(kDialledForOthers, now)) return;
+    if (is_linked || from.standing != Standing::member || !dialled_for_others_.take(kDialledForOthers, now)) return;
     BeginExchange begin{work.next_exchange(), locate.who,
                         wire::PunchMe{from.id, {}}};  // The connection is what counts.
     begin.since_0_2 = true;

@@ -10,7 +10,7 @@
 //
 // Where that fails, ports may be guessed (paths/port_guessing.hpp). For this, PunchMe also says whether this side is
 // ready, and
-//   locate(via, who)   A member says where it sees somebody: WasLocated. Whom it is not connected with it dials, so
+//   locate(via, who)   A witness says where it sees somebody: WasLocated. Whom it is not connected with it dials, so
 //                  that it knows when it is asked again. Asked of this node itself, it also names another port, where
 //                  this node learns how its own router maps.
 //
@@ -49,7 +49,7 @@ public:
                  PortsFor ports_for = {})
         : self_(self), observed_(observed), is_neighbor_(std::move(is_neighbor)), ports_for_(std::move(ports_for)) {}
 
-    void seek(const base::EndpointId& peer, Work& work);
+    void seek(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh, Work& work);
     void introduce(const base::EndpointId& via, const base::EndpointId& peer, Work& work);
     void locate(const base::EndpointId& via, const base::EndpointId& who, Work& work);
 

@@ -47,7 +47,7 @@ protected:
 };
 
 TEST_F(HolePunchingTest, BothSidesHearWhereTheOtherWaits) {
-    punching_.seek(id(2), work_);
+    punching_.seek(id(2), std::nullopt, work_);
     const auto asked = told<BeginExchange>();
     ASSERT_EQ(asked.size(), 1U);
     EXPECT_EQ(asked[0].frame, wire::MeshFrame(wire::PunchMe{id(1), {at(1)}}));
@@ -97,19 +97,29 @@ TEST_F(HolePunchingTest, WhoWasNotAskedIsNoWitness) {
 }
 
 TEST_F(HolePunchingTest, APeerHearsWhereAnotherOneIsSeen) {
-    receive({id(2)}, ExchangeId{1}, wire::Locate{id(3)});
+    Peer member{id(2)};
+    member.standing = Standing::member;
+    receive(member, ExchangeId{1}, wire::Locate{id(3)});
     ASSERT_EQ(told<TellWhere>().size(), 1U);
     EXPECT_EQ(told<TellWhere>()[0].asker, id(2));
     EXPECT_EQ(told<TellWhere>()[0].who, id(3));
     ASSERT_EQ(told<BeginExchange>().size(), 1U) << "whom we are not connected with is dialled for the next question";
     EXPECT_EQ(told<BeginExchange>()[0].peer, id(3));
     neighbors_ = {id(4)};
-    receive({id(2)}, ExchangeId{3}, wire::Locate{id(4)});
-    receive({id(2)}, ExchangeId{5}, wire::Locate{id(2)});
+    receive(member, ExchangeId{3}, wire::Locate{id(4)});
+    receive(member, ExchangeId{5}, wire::Locate{id(2)});
     EXPECT_EQ(told<BeginExchange>().size(), 1U);
     for (std::uint64_t n = 7; n < 100; n += 2)
-        receive({id(2)}, ExchangeId{n}, wire::Locate{id(5)});
+        receive(member, ExchangeId{n}, wire::Locate{id(5)});
     EXPECT_EQ(told<BeginExchange>().size(), kDialledForOthers.burst) << "a few a second";
+}
+
+TEST_F(HolePunchingTest, NobodyIsDialledForAVisitor) {
+    Peer visitor{id(2)};
+    visitor.standing = Standing::visitor;
+    receive(visitor, ExchangeId{1}, wire::Locate{id(3)});
+    EXPECT_EQ(told<TellWhere>().size(), 1U);
+    EXPECT_TRUE(told<BeginExchange>().empty());
 }
 
 TEST_F(HolePunchingTest, ANeighbourPassesOnWhoWaitsWhere) {

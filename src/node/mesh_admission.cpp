@@ -1,5 +1,6 @@
 #include "node/mesh_admission.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -33,6 +34,7 @@ base::Status check_admission(const base::EndpointId& self, const MeshConfig& con
 
 MeshAdmission::MeshAdmission(const base::EndpointId& self, const MeshConfig& config)
     : mesh_(config.mesh),
+      open_(config.admission.open),
       wall_(config.admission.wall),
       started_wall_{config.started_unix_ms},
       gatekeeper_(make_gatekeeper(self, config)),
@@ -74,6 +76,8 @@ AdmissionView MeshAdmission::view() const {
     for (const auto& authority : {policy.authority, policy.second_authority})
         if (const auto* list = authority ? gatekeeper_.revocations(*authority) : nullptr)
             view.lists.push_back(list->envelope);
+    for (const auto& [mesh, ticket] : visits_)
+        view.visits.push_back(ticket);
     return view;
 }
 
@@ -90,15 +94,43 @@ base::Status MeshAdmission::set_visit(const wire::SignedTicket& ticket, base::Ti
 }
 
 void MeshAdmission::learn_mesh(const base::EndpointId& peer, std::string_view mesh) {
-    if (!visits_.contains(mesh)) return;
+    if (mesh == mesh_) return static_cast<void>(hosts_.erase(peer));
     if (hosts_.size() >= kHostsMax && !hosts_.contains(peer)) hosts_.clear();
     hosts_[peer] = std::string(mesh);
+}
+
+const std::string* MeshAdmission::mesh_of(const base::EndpointId& peer) const {
+    const auto host = hosts_.find(peer);
+    return host == hosts_.end() ? nullptr : &host->second;
+}
+
+bool MeshAdmission::is_open(std::string_view name) const {
+    return !closed() || std::ranges::find(open_, name) != open_.end();
+}
+
+// One signature is verified at most: that of the first ticket that is for this mesh.
+base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                          base::TimePoint now) {
+    if (is_guest(peer) || peer == gatekeeper_.self()) return {};
+    for (const base::Bytes& bytes : tickets) {
+        const auto ticket = wire::read_ticket(bytes);
+        if (!ticket || ticket->value.mesh != mesh_ || !gatekeeper_.trusts(ticket->authority)) continue;
+        const wire::SignedRevocations* list = gatekeeper_.revocations(ticket->authority);
+        const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes};
+        const auto holds = admission::examine({mesh_, ticket->authority, list != nullptr ? &list->value : nullptr},
+                                              applicant, wall(now), others_);
+        if (holds) return {};
+        return base::fail(base::ErrorCode::denied, gatekeeper_.words_for(applicant, holds.error()));
+    }
+    return base::fail(base::ErrorCode::denied, std::string(admission::kDenialText));
 }
 
 // Rule 8.
 base::Bytes MeshAdmission::ticket_for(const base::EndpointId& peer, Entry entry) const {
     if (entry == Entry::present) return own_ticket();
-    if (const auto host = hosts_.find(peer); host != hosts_.end()) return visits_.at(host->second);
+    const std::string* mesh = mesh_of(peer);
+    if (const auto visit = mesh != nullptr ? visits_.find(*mesh) : visits_.end(); visit != visits_.end())
+        return visit->second;
     return !closed() && visits_.size() == 1 ? visits_.begin()->second : own_ticket();
 }
 
@@ -173,7 +205,7 @@ bool MeshAdmission::is_guest(const base::EndpointId& peer) const {
     return is_member(peer) || gatekeeper_.find({peer, admission::Use::visitor}) != nullptr;
 }
 
-MeshAdmission::Hold MeshAdmission::hold(const base::EndpointId& peer, wire::TopicMessage message) {
+MeshAdmission::Hold MeshAdmission::hold(const base::EndpointId& peer, Held message) {
     const auto found = held_.find(peer);
     const bool full =
         found == held_.end() ? held_.size() >= kIntroductionsMax : found->second.size() >= kHeldMessagesMax;
@@ -187,7 +219,7 @@ MeshAdmission::Hold MeshAdmission::hold(const base::EndpointId& peer, wire::Topi
     return Hold::begins;
 }
 
-std::vector<wire::TopicMessage> MeshAdmission::acquaint(const base::EndpointId& peer) {
+std::vector<MeshAdmission::Held> MeshAdmission::acquaint(const base::EndpointId& peer) {
     if (!acquaintances_.contains(peer)) {
         if (acquaintances_.size() >= kAcquaintancesMax) forget(base::EndpointId(by_age_.begin()->second));
         acquaintances_[peer] = next_age_;

@@ -30,6 +30,9 @@
 //     new one as well; every node gets a ticket of the new one, which it shows from then on; every node distrusts the
 //     old one. After the first step each node admits whoever has a ticket of either, so that nobody is put out in
 //     between.
+// 11. Rule 3 holds for the application's topics, too. Its protocols are for members, and for visitors while they have a
+//     session. A relay that the node serves is for whoever shows a ticket. Only what AdmissionConfig::open names, and
+//     the backbone of a gateway, is open to strangers.
 
 #include <array>
 #include <cstddef>
@@ -81,8 +84,9 @@ public:
     [[nodiscard]] bool closed() const { return gatekeeper_.closed(); }
     // What this node shows in its own mesh. Empty: nothing.
     [[nodiscard]] const base::Bytes& own_ticket() const { return gatekeeper_.policy().own_ticket; }
-    // Rule 8.
+    // Rule 8. Null: the peer is not known to be of another mesh.
     void learn_mesh(const base::EndpointId& peer, std::string_view mesh);
+    [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const;
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer, Entry entry) const;
 
     // A ticket for another mesh. Errors: it is not this node's, has expired, or there are kVisitsMax.
@@ -110,13 +114,22 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const;
     void at(base::TimePoint now) { now_ = now; }
 
+    // Rule 11. `name`: an ALPN, or a topic in hex.
+    [[nodiscard]] bool is_open(std::string_view name) const;
+    [[nodiscard]] base::Status examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                             base::TimePoint now);
+
     // Rule 3.
+    struct Held {
+        base::TopicId topic;
+        wire::TopicMessage message;
+    };
     enum class Hold : std::uint8_t { waits, begins, full };
-    [[nodiscard]] Hold hold(const base::EndpointId& peer, wire::TopicMessage message);
+    [[nodiscard]] Hold hold(const base::EndpointId& peer, Held message);
     [[nodiscard]] bool is_acquainted(const base::EndpointId& peer) const { return acquaintances_.contains(peer); }
     [[nodiscard]] bool is_introducing(const base::EndpointId& peer) const { return held_.contains(peer); }
     // The peer is an acquaintance from now on; what waited for that.
-    std::vector<wire::TopicMessage> acquaint(const base::EndpointId& peer);
+    std::vector<Held> acquaint(const base::EndpointId& peer);
     void give_up(const base::EndpointId& peer) { held_.erase(peer); }
     // The link is gone.
     void forget(const base::EndpointId& peer);
@@ -154,18 +167,19 @@ private:
     [[nodiscard]] static admission::Gatekeeper make_gatekeeper(const base::EndpointId& self, const MeshConfig& config);
 
     std::string mesh_;
+    std::vector<std::string> open_;
     WallClock wall_;
     base::WallTime started_wall_;
     std::optional<base::TimePoint> started_;
     admission::Gatekeeper gatekeeper_;
     admission::Effects first_;
-    std::map<base::EndpointId, std::vector<wire::TopicMessage>> held_;
+    std::map<base::EndpointId, std::vector<Held>> held_;
     std::map<base::EndpointId, std::uint64_t> acquaintances_;  // By when they became it.
     std::map<std::uint64_t, base::EndpointId> by_age_;
     std::uint64_t next_age_ = 0;
     std::map<admission::Holder, std::size_t> sessions_;
     std::map<std::string, base::Bytes, std::less<>> visits_;
-    std::map<base::EndpointId, std::string> hosts_;  // By mesh; only of meshes that there is a ticket for.
+    std::map<base::EndpointId, std::string> hosts_;  // The meshes of peers that are of another one.
     base::VerificationMemo others_;                  // Of tickets of other meshes.
     base::TimePoint now_;
     AdmissionCounters counters_;

@@ -78,19 +78,19 @@ TEST(MeshAdmission, APeerIsWhatItsTicketMakesIt) {
 
 TEST(MeshAdmission, MessagesWaitForAnIntroductionWithinBounds) {
     MeshAdmission mesh(key(1).id(), closed_config());
-    EXPECT_EQ(mesh.hold(id(2), message()), MeshAdmission::Hold::begins);
+    EXPECT_EQ(mesh.hold(id(2), {{}, message()}), MeshAdmission::Hold::begins);
     for (std::size_t i = 1; i < kHeldMessagesMax; ++i)
-        EXPECT_EQ(mesh.hold(id(2), message()), MeshAdmission::Hold::waits);
-    EXPECT_EQ(mesh.hold(id(2), message()), MeshAdmission::Hold::full);
+        EXPECT_EQ(mesh.hold(id(2), {{}, message()}), MeshAdmission::Hold::waits);
+    EXPECT_EQ(mesh.hold(id(2), {{}, message()}), MeshAdmission::Hold::full);
     for (std::uint32_t n = 1; n < kIntroductionsMax; ++n)
-        EXPECT_EQ(mesh.hold(id(100 + n), message()), MeshAdmission::Hold::begins);
-    EXPECT_EQ(mesh.hold(id(999), message()), MeshAdmission::Hold::full);
+        EXPECT_EQ(mesh.hold(id(100 + n), {{}, message()}), MeshAdmission::Hold::begins);
+    EXPECT_EQ(mesh.hold(id(999), {{}, message()}), MeshAdmission::Hold::full);
     EXPECT_EQ(mesh.counters().held_dropped, 2U);
     EXPECT_FALSE(mesh.is_acquainted(id(2)));
     EXPECT_EQ(mesh.acquaint(id(2)).size(), kHeldMessagesMax);
     EXPECT_TRUE(mesh.is_acquainted(id(2)));
     EXPECT_TRUE(mesh.acquaint(id(2)).empty()) << "once";
-    EXPECT_EQ(mesh.hold(id(999), message()), MeshAdmission::Hold::begins);
+    EXPECT_EQ(mesh.hold(id(999), {{}, message()}), MeshAdmission::Hold::begins);
 }
 
 TEST(MeshAdmission, AcquaintancesAreBoundedAndTheOldestGoesFirst) {

@@ -254,8 +254,13 @@ void Node::Impl::leave_topic(const base::TopicId& topic) {
 }
 
 void Node::Impl::on_new_address() {
-    mesh_->remembered.on_new_address(now_);
     paths::SeedEffects effects;
+    for (auto& [topic, seeds] : topic_seeds_) {
+        seeds.on_new_address(now_, effects);
+        post_seeds(topic, effects);
+    }
+    if (!mesh_) return;
+    mesh_->remembered.on_new_address(now_);
     mesh_->seeds.on_new_address(now_, effects);
     post_seeds(mesh_->topic, effects);
 }
@@ -391,8 +396,7 @@ void Node::start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now
 }
 
 void Node::on_new_address(base::TimePoint now, Effects& out) {
-    if (!impl_->mesh_ || impl_->left_) return;
-    impl_->handle(now, out, [&] { impl_->on_new_address(); });
+    if (!impl_->left_) impl_->handle(now, out, [&] { impl_->on_new_address(); });
 }
 
 void Node::try_found(const wire::EndpointAddr& peer, base::TimePoint now, Effects& out) {

@@ -47,6 +47,7 @@
 #include "base/rng.hpp"
 #include "directory/twin.hpp"
 #include "fabric/fabric_types.hpp"
+#include "node/known_relays.hpp"
 #include "node/node_types.hpp"
 #include "node/top_up.hpp"
 #include "paths/address_book.hpp"
@@ -61,7 +62,6 @@
 namespace grapevine::node {
 
 inline constexpr base::Duration kSilenceMax = std::chrono::seconds(3);
-inline constexpr std::size_t kKnownRelaysMax = 16;
 inline constexpr std::size_t kIntroducersMax = 2;
 inline constexpr std::size_t kWitnessesMax = 3;
 // Steps that one input may set off (work.hpp). What is more follows after a pause, so that nothing keeps the loop.
@@ -102,7 +102,7 @@ public:
     // Where this node listens on this machine, best first, with loopback if it does there; not said to anybody
     // (address_book.hpp).
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs);
-    // By which relays this node is reached, best first; those beyond paths::kRelaysDialled are not told to others.
+    // By which relays this node is reached, best first; those beyond kRelaysAnnouncedMax are not told to others.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now, Effects& out);
     // A peer sees this node there (paths/observed_addresses.hpp).
     void observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now, Effects& out,
@@ -115,11 +115,13 @@ public:
     void forget_observer(const base::EndpointId& peer);  // It is not connected any more.
     void forget_observers();                             // This machine is in another network than before.
     // Agrees with a connected peer on a better way than the one there is (hole_punching.hpp): SuggestPaths follows.
-    void seek_paths(const base::EndpointId& peer, base::TimePoint now, Effects& out);
-    // Asks where a peer, or this node itself, is seen: neighbours that this node dialled, and gateways that it picks.
+    void seek_paths(const base::EndpointId& peer, base::TimePoint now, Effects& out,
+                    const std::optional<base::SocketAddr>& fresh = std::nullopt);
+    // Asks where a peer, or this node itself, is seen: neighbours that this node dialled, and gateways that it picks;
+    // about a peer of another mesh also gateways of that mesh, which the peer asks in turn, and so is seen by.
     // WasLocated follows for each that answers.
     void locate(const base::EndpointId& who, base::TimePoint now, Effects& out);
-    // This machine has an address that it did not have before.
+    // This machine has an address, or a relay, that it did not have before.
     void on_new_address(base::TimePoint now, Effects& out);
     // What AddressLookup wants done with a peer that was found. And a seed whose addresses became known, or changed.
     void try_found(const wire::EndpointAddr& peer, base::TimePoint now, Effects& out);
@@ -215,6 +217,11 @@ public:
     // Of the list of the first authority; 0: none.
     [[nodiscard]] std::uint64_t revocations_version() const;
     [[nodiscard]] AdmissionView admission() const;
+    // Whether the peer may connect to a protocol of the application.
+    [[nodiscard]] bool admits_to_protocol(const base::EndpointId& peer, std::string_view alpn) const;
+    // Whether it may use the relay that this node serves, as a member or by one of these tickets. The error is for it.
+    [[nodiscard]] base::Status admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                               base::TimePoint now) const;
     // Replaces authority and own ticket while the mesh runs; whom the new policy does not admit is put out. Errors: an
     // own ticket that is unusable, after which everything is as before.
     base::Status set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
@@ -268,11 +275,10 @@ public:
     [[nodiscard]] std::vector<base::SocketAddr> candidates(const base::EndpointId& peer, base::TimePoint now) const;
     // The same with where each is known from.
     [[nodiscard]] std::vector<paths::Candidate> addresses(const base::EndpointId& peer, base::TimePoint now) const;
-    // Relays by which members of the own mesh say that they are reached: the kKnownRelaysMax that most of them use. Of
-    // the URLs of one relay, the one that this machine reaches.
-    [[nodiscard]] std::vector<wire::RelayUrl> known_relays() const;
-    // Of a gateway: relays by which gateways of other meshes are reached, unless a member of the own mesh serves one.
-    [[nodiscard]] std::vector<wire::RelayUrl> relays_of_others() const;
+    // Relays by which members of the own mesh say that they are reached. Valid until the next input.
+    [[nodiscard]] const KnownRelays& known_relays() const;
+    // Of a gateway: the same of gateways of other meshes, without those of closed meshes that it may not visit.
+    [[nodiscard]] std::vector<KnownRelay> relays_of_others() const;
     // What to keep for the next life of this node (MeshConfig::known).
     [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
     // What stands for peers behind relays among addresses.
@@ -303,6 +309,10 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> mesh_neighbors() const;
     // Through which this node enters its mesh.
     [[nodiscard]] std::vector<paths::SeedStanding> seeds() const;
+    // Through which a gateway on duty enters its fabric; none while it has a neighbour of another mesh there.
+    [[nodiscard]] std::vector<paths::SeedStanding> missed_fabric_seeds() const;
+    // Of the mesh or of the fabric.
+    [[nodiscard]] bool is_seed(const base::EndpointId& id) const;
     // Members that were lost without a goodbye, or that a former life of this node knew, and that are still sought.
     [[nodiscard]] std::size_t lost_members(base::TimePoint now) const;
     // Members that are still listed, but to which no chain of neighbours has led for some seconds; and all that are.

@@ -25,17 +25,30 @@ bool is_goodbye(const wire::TopicMessage& message) {
 
 }  // namespace
 
+// Rule 11 of mesh_admission.hpp.
+bool Node::Impl::is_closed_topic(const base::TopicId& topic) const {
+    if (!mesh_ || !mesh_->admission.closed() || is_backbone(topic)) return false;
+    return is_mesh_topic(topic) || !mesh_->admission.is_open(topic.hex());
+}
+
+std::vector<base::TopicId> Node::Impl::closed_topics() const {
+    std::vector<base::TopicId> topics = gossip_.topics();
+    std::erase_if(topics, [&](const base::TopicId& topic) { return !is_closed_topic(topic); });
+    return topics;
+}
+
 // Rule 3 of mesh_admission.hpp, the peer's side.
 bool Node::Impl::may_speak(const base::EndpointId& from, const base::TopicId& topic,
                            const wire::TopicMessage& message) {
-    if (!is_mesh_topic(topic) || !mesh_->admission.closed()) return true;
+    if (!is_closed_topic(topic)) return true;
     if (mesh_->admission.is_member(from)) {
         for (auto& held : mesh_->admission.acquaint(from))  // Rule 4.
-            work_.tell(SendMessage{{from}, topic, std::move(held)});
+            work_.tell(SendMessage{{from}, held.topic, std::move(held.message)});
         return true;
     }
     mesh_->admission.count_stranger();
-    on_denied(from, from.short_hex() + " speaks on the mesh's topic and is not admitted");
+    const std::string where = is_mesh_topic(topic) ? "the mesh's topic" : "topic " + topic.short_hex();
+    on_denied(from, from.short_hex() + " speaks on " + where + " and is not admitted");
     // What overtakes its sender's hello is lost, and no reason to cut it off.
     if (mesh_->admission.is_introducing(from)) return false;
     if (!gossip_.wants(from))
@@ -47,19 +60,23 @@ bool Node::Impl::may_speak(const base::EndpointId& from, const base::TopicId& to
 
 // Rule 3, our side. To say goodbye nobody is greeted.
 void Node::Impl::say(std::vector<base::EndpointId> to, const base::TopicId& topic, wire::TopicMessage message) {
-    if (is_mesh_topic(topic) && mesh_->admission.closed()) {
+    if (is_closed_topic(topic)) {
         const auto strangers = std::stable_partition(
             to.begin(), to.end(), [&](const auto& peer) { return mesh_->admission.is_acquainted(peer); });
         for (auto peer = strangers; peer != to.end(); ++peer)
-            say_to_stranger(*peer, message);
+            say_to_stranger(*peer, topic, message);
         to.erase(strangers, to.end());
     }
     if (!to.empty()) work_.tell(SendMessage{std::move(to), topic, std::move(message)});
 }
 
-void Node::Impl::say_to_stranger(const base::EndpointId& to, const wire::TopicMessage& message) {
-    if (is_goodbye(message)) return mesh_->admission.give_up(to);
-    if (mesh_->admission.hold(to, message) == MeshAdmission::Hold::begins) mesh_->pings.introduce(to, now_, work_);
+void Node::Impl::say_to_stranger(const base::EndpointId& to, const base::TopicId& topic,
+                                 const wire::TopicMessage& message) {
+    // What other topics have to say still waits, and the goodbye must not overtake what this one has said.
+    if (is_goodbye(message) && closed_topics().size() <= 1) return mesh_->admission.give_up(to);
+    if (is_goodbye(message) && !mesh_->admission.is_introducing(to)) return;
+    if (mesh_->admission.hold(to, {topic, message}) == MeshAdmission::Hold::begins)
+        mesh_->pings.introduce(to, now_, work_);
 }
 
 // The link to the peer is gone, or about to be.
@@ -106,17 +123,22 @@ void Node::Impl::carry_out(Introduced& introduced) {
 
 void Node::Impl::on_introduced(const base::EndpointId& peer) {
     if (!mesh_->admission.is_member(peer)) return;
-    for (auto& message : mesh_->admission.acquaint(peer))
-        work_.tell(SendMessage{{peer}, mesh_->topic, std::move(message)});
+    for (auto& held : mesh_->admission.acquaint(peer))
+        work_.tell(SendMessage{{peer}, held.topic, std::move(held.message)});
 }
 
 void Node::Impl::on_introduction_failed(const base::EndpointId& peer, const std::string& reason) {
     if (!mesh_->admission.is_introducing(peer)) return;
     mesh_->admission.count_failed();
     mesh_->admission.give_up(peer);
-    gossip_.on_peer_lost(mesh_->topic, peer, now_, work_.gossip);
+    for (const base::TopicId& topic : closed_topics())
+        gossip_.on_peer_lost(topic, peer, now_, work_.gossip);
     work_.post(tracer_.cause());
     paths::SeedEffects retries;
+    for (auto& [topic, seeds] : topic_seeds_) {
+        if (is_closed_topic(topic)) seeds.on_attempt_failed(peer, reason, now_, retries);
+        post_seeds(topic, retries);
+    }
     mesh_->seeds.on_attempt_failed(peer, reason, now_, retries);
     post_seeds(mesh_->topic, retries);
 }
@@ -187,12 +209,14 @@ void Node::Impl::put_out(const admission::Holder& holder, std::string_view why) 
     if (holder.use == admission::Use::member) cut_off(holder.id);
 }
 
-// No entry, no place in the topic, no link.
+// No entry, no place in any closed topic, no link.
 void Node::Impl::cut_off(const base::EndpointId& peer) {
     mesh_->directory.expel(peer, now_, work_.directory);
     mesh_->admission.give_up(peer);
-    gossip_.on_peer_lost(mesh_->topic, peer, now_, work_.gossip);
-    gossip_.on_peer_lost(mesh_->topic, peer, now_, work_.gossip);  // From the passive view, too.
+    for (const base::TopicId& topic : closed_topics()) {
+        gossip_.on_peer_lost(topic, peer, now_, work_.gossip);
+        gossip_.on_peer_lost(topic, peer, now_, work_.gossip);  // From the passive view, too.
+    }
     let_go(peer);
     mesh_->remembered.forget(peer);
     if (!gossip_.wants(peer)) return work_.tell(AbandonPeer{peer, Abandonment::not_admitted});
@@ -269,11 +293,12 @@ void Node::Impl::put_out_unadmitted() {
     std::vector<base::EndpointId> denied;
     for (const auto& [id, entry] : mesh_->directory.entries())
         if (id != self_ && !mesh_->admission.admits(id, entry.digest(), now_)) denied.push_back(id);
-    for (const auto& peer : mesh_neighbors())
-        if (mesh_->admission.is_member(peer))
-            (void)mesh_->admission.acquaint(peer);
-        else if (std::find(denied.begin(), denied.end(), peer) == denied.end())
-            denied.push_back(peer);
+    for (const base::TopicId& topic : closed_topics())
+        for (const auto& peer : gossip_.find(topic)->membership().active())
+            if (mesh_->admission.is_member(peer))
+                (void)mesh_->admission.acquaint(peer);
+            else if (std::find(denied.begin(), denied.end(), peer) == denied.end())
+                denied.push_back(peer);
     work_.tell(CloseSessions{});
     for (const auto& peer : denied) {
         mesh_->admission.count_put_out();
@@ -287,7 +312,18 @@ Judgement Node::greet(const base::EndpointId& peer, const wire::Hello& hello, Ca
         ++impl_->service_counters_.refused_rate;
         return {Standing::outsider, {}, {}, true};
     }
-    return impl_->mesh_->admission.greet(peer, hello, caller, now);
+    Judgement judgement = impl_->mesh_->admission.greet(peer, hello, caller, now);
+    if (judgement.standing != Standing::outsider) impl_->mesh_->admission.learn_mesh(peer, hello.mesh);
+    return judgement;
+}
+
+bool Node::admits_to_protocol(const base::EndpointId& peer, std::string_view alpn) const {
+    return !impl_->mesh_ || impl_->mesh_->admission.is_open(alpn) || impl_->mesh_->admission.is_guest(peer);
+}
+
+base::Status Node::admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                   base::TimePoint now) const {
+    return impl_->mesh_ ? impl_->mesh_->admission.examine_guest(peer, tickets, now) : base::Status{};
 }
 
 base::Bytes Node::ticket_for(const base::EndpointId& peer) const {

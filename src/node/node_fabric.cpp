@@ -102,7 +102,8 @@ void Node::Impl::carry_out(fabric::ResolverEffects& effects) {
         std::visit(Overloaded{
                        [&](fabric::SendQuestion& e) {
                            book_.learn(e.to.id, e.to.addrs, paths::AddressSource::directory, now_);
-                           if (const auto name = wire::split_name(e.name))
+                           const auto name = wire::split_name(e.name);
+                           if (name && mesh_->directory.find(e.to.id) == nullptr)  // Else it is a gateway of ours.
                                mesh_->admission.learn_mesh(e.to.id, name->mesh);
                            e.context = delivery_spans_.asking(e.name);
                            mesh_->questions.ask(std::move(e), work_);
@@ -148,7 +149,7 @@ void Node::Impl::on_done(fabric::Done& done) {
         mesh_->admission.learn_mesh(found.id, found.digest.mesh);
     }
     if (const auto sought = mesh_->fabric.looked_again(done.question)) return work_.tell(FoundAgain{*sought});
-    if (on_watch_question(done)) return;
+    if (on_watch_question(done) || on_witness_question(done)) return;
     const auto asked = mesh_->fabric.delivery_question(done.question);
     if (!asked) return work_.tell(std::move(done));
     auto found = mesh_->delivery.pinned(asked->name, resolution_of(done.outcome));

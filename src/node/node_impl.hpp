@@ -91,17 +91,10 @@ public:
     base::Status broadcast(const base::TopicId& topic, base::ByteView content);
     void on_new_address();
     [[nodiscard]] std::vector<base::EndpointId> introducers_to(const base::EndpointId& peer);
-    [[nodiscard]] wire::RelayUrl within_reach(const wire::RelayUrl& relay);
-    void find_relay_forms();
-    // What members say of relays. An idle node asks each second, so the directory is looked through after changes only.
-    struct MemberRelays {
-        std::uint64_t version = 0;                    // Of the directory.
-        std::map<wire::RelayUrl, std::size_t> named;  // By so many.
-        std::vector<base::EndpointId> servers;
-    };
-    const MemberRelays& member_relays();
     [[nodiscard]] std::vector<base::EndpointId> witnesses_of(const base::EndpointId& peer);
     void choose_witness_gateways();
+    void ask_foreign_witnesses(const base::EndpointId& peer);
+    [[nodiscard]] bool on_witness_question(const fabric::Done& done);  // True if it was one.
     void try_found(const wire::EndpointAddr& peer);
     void give_up_found(const base::EndpointId& peer);
     void set_seed(const wire::EndpointAddr& seed);
@@ -139,8 +132,9 @@ public:
         MeshFabric fabric;
         MeshPublications publications;
         MeshWatches watches;
-        std::map<fabric::QuestionId, WatchKey> watch_questions;  // One a watch at most.
-        std::set<delivery::MessageSequence> watch_messages;      // Without an outcome; the same.
+        std::map<fabric::QuestionId, WatchKey> watch_questions;            // One a watch at most.
+        std::map<fabric::QuestionId, base::EndpointId> witness_questions;  // At most kLocatesMax.
+        std::set<delivery::MessageSequence> watch_messages;                // Without an outcome; the same.
         paths::SeedDialer seeds;
         paths::RememberedPeers remembered;
         Pings pings;
@@ -195,9 +189,8 @@ public:
     paths::AddressBook book_;
     paths::LinkMonitor monitor_;
     base::Slowness slowness_;
-    std::vector<base::SocketAddr> addrs_;         // Of this machine, as they are announced.
-    std::vector<wire::RelayUrl> relays_;          // By which it is reached, best first.
-    base::IpFamily family_ = base::IpFamily::v4;  // By which this machine reaches others best.
+    std::vector<base::SocketAddr> addrs_;  // Of this machine, as they are announced.
+    std::vector<wire::RelayUrl> relays_;   // By which it is reached, best first.
     paths::ObservedAddresses observed_{[this](const auto& id) { return mesh_ && mesh_->admission.is_member(id); }};
     std::set<base::EndpointId> dialled_;              // Peers with a link that this node dialled.
     std::vector<base::EndpointId> witness_gateways_;  // Chosen at random (node_paths.cpp).
@@ -208,14 +201,9 @@ public:
     std::map<base::EndpointId, base::TimePoint> silent_until_;  // Rule 3.
     bool left_ = false;
     base::TimePoint now_;  // Of the input that is being handled.
-    // Relays of the other IP version, and how they are reached by ours. Every dial may ask, so the directory is looked
-    // through once in kRelayFormsKept.
-    struct RelayForms {
-        std::map<wire::RelayUrl, wire::RelayUrl> ours;
-        std::optional<base::TimePoint> as_of;
-    };
-    RelayForms relay_forms_;
-    MemberRelays member_relays_;
+    // An idle node asks for them regularly, so the directory is looked through only after it has changed.
+    KnownRelays known_relays_;
+    std::optional<std::uint64_t> known_relays_version_;  // Of the directory; absent: nobody has named a relay yet.
     Work work_;
     std::optional<base::TimePoint> work_at_;  // For what was too much for one input.
     ExchangeId newest_theirs_{};
@@ -266,7 +254,9 @@ private:
     [[nodiscard]] bool may_speak(const base::EndpointId& from, const base::TopicId& topic,
                                  const wire::TopicMessage& message);
     void say(std::vector<base::EndpointId> to, const base::TopicId& topic, wire::TopicMessage message);
-    void say_to_stranger(const base::EndpointId& to, const wire::TopicMessage& message);
+    void say_to_stranger(const base::EndpointId& to, const base::TopicId& topic, const wire::TopicMessage& message);
+    [[nodiscard]] bool is_closed_topic(const base::TopicId& topic) const;
+    [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // That this node is in.
     void on_introduced(const base::EndpointId& peer);
     void on_introduction_failed(const base::EndpointId& peer, const std::string& reason);
     void let_go(const base::EndpointId& peer);

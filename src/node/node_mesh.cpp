@@ -241,6 +241,8 @@ void Node::Impl::carry_out(MemberFound& found) {
 void Node::Impl::on_known(const base::EndpointId& id) {
     const directory::Entry* entry = mesh_->directory.find(id);
     if (entry == nullptr || id == self_) return;
+    const auto is_relay = [](const wire::TransportAddr& addr) { return std::holds_alternative<wire::RelayUrl>(addr); };
+    if (!known_relays_version_ && std::ranges::any_of(entry->digest().addrs, is_relay)) known_relays_version_ = 0;
     if (book_.knows(id)) book_.learn(id, entry->digest().addrs, paths::AddressSource::directory, now_);
     if (!mesh_neighbors().empty()) {
         mesh_->seeds.on_seed_live(id);

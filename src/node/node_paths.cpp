@@ -1,52 +1,15 @@
 // Where this node can be reached, and where others can: addresses, relays, and who helps through a NAT.
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "node/node_impl.hpp"
-#include "wire/relay.hpp"
 
 namespace grapevine::node {
 
 namespace {
 
 constexpr std::size_t kWitnessGateways = 2;  // Of kWitnessesMax.
-constexpr base::Duration kRelayFormsKept = std::chrono::milliseconds(100);
-
-// The first of them: who names more does not have more to say.
-std::vector<wire::RelayUrl> relays_of(const std::vector<wire::TransportAddr>& addrs) {
-    std::vector<wire::RelayUrl> relays;
-    for (const wire::TransportAddr& addr : addrs)
-        if (const auto* relay = std::get_if<wire::RelayUrl>(&addr); relay && relays.size() < paths::kRelaysDialled)
-            relays.push_back(*relay);
-    return relays;
-}
-
-// Absent: the relay has a name.
-std::optional<base::SocketAddr> address_of(const wire::RelayUrl& relay) {
-    const wire::RelayPlace place = wire::relay_place(relay);
-    const bool is_v6 = place.host.find(':') != std::string::npos;
-    const std::string host = is_v6 ? '[' + place.host + ']' : place.host;
-    const auto addr = base::SocketAddr::parse(host + ':' + std::to_string(place.port));
-    return addr ? std::optional(*addr) : std::nullopt;
-}
-
-// Whether the node with these addresses serves the relay: it is at one of them.
-bool is_served(const wire::RelayUrl& relay, const std::vector<wire::TransportAddr>& addrs) {
-    const auto at = address_of(relay);
-    return at && std::find(addrs.begin(), addrs.end(), wire::TransportAddr(*at)) != addrs.end();
-}
-
-// A node that serves a relay names it by an address of its own in each IP version. It is one relay: whoever has the
-// other version only must be able to meet there, and nobody needs two connections with it. Else `relay` itself.
-wire::RelayUrl form_for(base::IpFamily family, const wire::RelayUrl& relay,
-                        const std::vector<wire::TransportAddr>& addrs) {
-    if (!is_served(relay, addrs)) return relay;
-    for (const wire::RelayUrl& other : relays_of(addrs))
-        if (is_served(other, addrs) && address_of(other)->family == family) return other;
-    return relay;
-}
 
 }  // namespace
 
@@ -76,7 +39,8 @@ void Node::set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint
 }
 
 void Node::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now, Effects& out) {
-    if (relays.size() > paths::kRelaysDialled) relays.resize(paths::kRelaysDialled);
+    if (relays.size() > kRelaysAnnouncedMax) relays.resize(kRelaysAnnouncedMax);
+    if (!relays.empty() && !impl_->known_relays_version_) impl_->known_relays_version_ = 0;
     impl_->relays_ = std::move(relays);
     impl_->handle(now, out, [&] { impl_->announce_addrs(); });
 }
@@ -90,9 +54,10 @@ void Node::forget_observer(const base::EndpointId& peer) {
     impl_->observed_.forget(peer);
 }
 
-void Node::seek_paths(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
+void Node::seek_paths(const base::EndpointId& peer, base::TimePoint now, Effects& out,
+                      const std::optional<base::SocketAddr>& fresh) {
     if (!impl_->mesh_ || impl_->left_) return;
-    impl_->handle(now, out, [&] { impl_->mesh_->punching.seek(peer, impl_->work_); });
+    impl_->handle(now, out, [&] { impl_->mesh_->punching.seek(peer, fresh, impl_->work_); });
 }
 
 void Node::forget_observers() {
@@ -100,8 +65,6 @@ void Node::forget_observers() {
 }
 
 void Node::set_local_addrs(const std::vector<base::SocketAddr>& addrs) {
-    if (!addrs.empty()) impl_->family_ = addrs.front().family;
-    impl_->relay_forms_.as_of.reset();
     impl_->book_.set_own(addrs);
     impl_->observed_.set_local(addrs);
 }
@@ -130,20 +93,7 @@ void Node::Impl::look_up(const base::EndpointId& peer, base::TimePoint now) {
 
 std::vector<base::SocketAddr> Node::candidates(const base::EndpointId& peer, base::TimePoint now) const {
     impl_->look_up(peer, now);
-    std::vector<base::SocketAddr> dialled;
-    std::vector<wire::TransportAddr> known;
-    for (const base::SocketAddr& addr : impl_->book_.to_dial(peer, now)) {
-        dialled.push_back(addr);
-        if (const auto as_told = relay_addrs().transport_addr(addr)) known.push_back(*as_told);
-    }
-    for (base::SocketAddr& addr : dialled) {
-        const paths::RelayedPeer* relayed = relay_addrs().find(addr);
-        if (relayed == nullptr) continue;
-        const auto relay = impl_->within_reach(form_for(impl_->family_, relayed->relay, known));
-        addr = impl_->book_.relays().of({relay, peer});
-    }
-    dialled.erase(std::unique(dialled.begin(), dialled.end()), dialled.end());  // Relays are side by side.
-    return dialled;
+    return impl_->book_.to_dial(peer, now);
 }
 
 std::vector<paths::Candidate> Node::addresses(const base::EndpointId& peer, base::TimePoint now) const {
@@ -180,52 +130,35 @@ void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now, Effec
     });
 }
 
-wire::RelayUrl Node::Impl::within_reach(const wire::RelayUrl& relay) {
-    const auto at = address_of(relay);
-    if (!mesh_ || !at || at->family == family_) return relay;
-    if (!relay_forms_.as_of || now_ - *relay_forms_.as_of >= kRelayFormsKept) find_relay_forms();
-    const auto form = relay_forms_.ours.find(relay);
-    return form == relay_forms_.ours.end() ? relay : form->second;
-}
-
-// Who serves a relay may be a member, or a gateway of another mesh. Of two that claim the same one, the first counts.
-void Node::Impl::find_relay_forms() {
-    relay_forms_ = {{}, now_};
-    const auto add = [&](const std::vector<wire::TransportAddr>& addrs) {
-        for (const wire::RelayUrl& relay : relays_of(addrs))
-            if (const auto form = form_for(family_, relay, addrs); form != relay)
-                relay_forms_.ours.emplace(relay, form);
-    };
-    for (const base::EndpointId& id : member_relays().servers)
-        add(mesh_->directory.find(id)->digest().addrs);
-    for (const wire::EndpointAddr& gateway : mesh_->fabric.backbone().bootstrap())
-        add(gateway.addrs);
-}
-
-const Node::Impl::MemberRelays& Node::Impl::member_relays() {
-    if (member_relays_.version == mesh_->directory.version()) return member_relays_;
-    member_relays_ = {mesh_->directory.version(), {}, {}};
-    for (const auto& [id, entry] : mesh_->directory.entries()) {
-        bool serves = false;
-        for (const wire::RelayUrl& relay : relays_of(entry.digest().addrs)) {
-            ++member_relays_.named[relay];
-            serves = serves || is_served(relay, entry.digest().addrs);
-        }
-        if (serves) member_relays_.servers.push_back(id);
+const KnownRelays& Node::known_relays() const {
+    std::optional<std::uint64_t>& version = impl_->known_relays_version_;
+    if (!impl_->mesh_ || !version || version == directory_version()) return impl_->known_relays_;
+    version = directory_version();
+    RelayCensus census;
+    for (const auto& [id, entry] : impl_->mesh_->directory.entries()) {
+        const bool is_gateway = entry.digest().type == kGatewayType;
+        census.add(id, entry.digest().addrs, is_gateway ? RelayCensus::Role::gateway : RelayCensus::Role::other);
     }
-    return member_relays_;
+    impl_->known_relays_ = {census.relays(), census.nodes_without()};
+    return impl_->known_relays_;
 }
 
-std::vector<wire::RelayUrl> Node::relays_of_others() const {
-    std::set<wire::RelayUrl> relays;
+std::vector<KnownRelay> Node::relays_of_others() const {
     if (!impl_->mesh_ || impl_->mesh_->config.type != kGatewayType) return {};
-    const auto& members = impl_->mesh_->directory.entries();
-    for (const wire::EndpointAddr& gateway : impl_->mesh_->fabric.backbone().bootstrap())
-        if (!members.contains(gateway.id))
-            for (const wire::RelayUrl& relay : relays_of(gateway.addrs))
-                if (relays.size() < kKnownRelaysMax) relays.insert(form_for(impl_->family_, relay, gateway.addrs));
-    if (relays.empty() || !impl_->member_relays().servers.empty()) return {};
-    return {relays.begin(), relays.end()};
+    RelayCensus census;
+    std::set<base::EndpointId> barred;
+    for (const auto& [name, mesh] : impl_->mesh_->fabric.backbone().table().meshes()) {
+        if (name == impl_->mesh_->config.mesh) continue;
+        const bool is_barred = mesh.authority && !impl_->mesh_->admission.authority_of_visit(name);
+        for (const auto& [id, speaker] : mesh.speakers)
+            for (const wire::EndpointAddr& gateway : speaker.summary.gateways) {
+                census.add(gateway.id, gateway.addrs, RelayCensus::Role::gateway);
+                if (is_barred) barred.insert(gateway.id);
+            }
+    }
+    std::vector<KnownRelay> relays = census.relays();
+    std::erase_if(relays, [&](const KnownRelay& relay) { return relay.server && barred.contains(*relay.server); });
+    return relays;
 }
 
 // The same ones as long as they are members: who is asked again may know more.
@@ -270,22 +203,32 @@ void Node::locate(const base::EndpointId& who, base::TimePoint now, Effects& out
     impl_->handle(now, out, [&] {
         for (const auto& witness : impl_->witnesses_of(who))
             impl_->mesh_->punching.locate(witness, who, impl_->work_);
+        if (who != impl_->self_ && !is_member(who)) impl_->ask_foreign_witnesses(who);
     });
 }
 
-std::vector<wire::RelayUrl> Node::known_relays() const {
-    std::map<wire::RelayUrl, std::size_t> users;
-    if (!impl_->mesh_) return {};
-    for (const auto& [relay, count] : impl_->member_relays().named)
-        users[impl_->within_reach(relay)] += count;
-    std::vector<wire::RelayUrl> relays;
-    for (const auto& [relay, count] : users)
-        relays.push_back(relay);
-    std::stable_sort(relays.begin(), relays.end(),
-                     [&](const auto& a, const auto& b) { return users.at(a) > users.at(b); });
-    if (relays.size() > kKnownRelaysMax) relays.resize(kKnownRelaysMax);
-    std::sort(relays.begin(), relays.end());  // The same list while the same ones are known.
-    return relays;
+void Node::Impl::ask_foreign_witnesses(const base::EndpointId& peer) {
+    const std::string* mesh = mesh_->admission.mesh_of(peer);
+    if (mesh == nullptr || mesh_->witness_questions.size() >= kLocatesMax) return;
+    const fabric::QuestionId question = mesh_->fabric.next_question();
+    mesh_->witness_questions[question] = peer;
+    mesh_->admission.at(now_);
+    mesh_->fabric.resolver().ask(question, *mesh + '.' + std::string(kGatewayType), now_ + kDeliveryQuestionMax, now_,
+                                 work_.resolver);
+}
+
+// They may also be the first to see this node from outside of its own network.
+bool Node::Impl::on_witness_question(const fabric::Done& done) {
+    const auto asked = mesh_->witness_questions.extract(done.question);
+    if (asked.empty()) return false;
+    const bool knows_router = observed_.is_seen_from_outside() && observed_.mapping() != paths::NatMapping::unknown;
+    std::size_t witnesses = 0;
+    for (const fabric::Candidate& gateway : done.outcome.candidates) {
+        if (gateway.id == asked.mapped() || left_ || ++witnesses > kWitnessGateways) continue;
+        if (!knows_router) mesh_->punching.locate(gateway.id, self_, work_);
+        mesh_->punching.locate(gateway.id, asked.mapped(), work_);
+    }
+    return true;
 }
 
 }  // namespace grapevine::node

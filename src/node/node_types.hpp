@@ -60,6 +60,8 @@ struct AdmissionConfig {
     std::vector<base::Bytes> revocations{};  // Lists that are known at the start; of each authority the newest counts.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
+    // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.
+    std::vector<std::string> open{};
 };
 
 // QUIC's keep-alive waits for 1.6 of these, and must come within the usual idle timeout of 30 s.
@@ -128,6 +130,7 @@ struct SuggestPaths {
     base::EndpointId peer;
     std::vector<base::SocketAddr> addresses;
     wire::OuterPorts ports = wire::OuterPorts::untold;
+    std::optional<base::SocketAddr> fresh{};
 };
 // Gateways said anew where a node of another mesh is that did not answer (Node::look_again).
 struct FoundAgain {
@@ -156,8 +159,9 @@ struct OpenNats {
 struct AdmissionView {
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
     std::optional<base::EndpointId> second_authority;
-    base::Bytes ticket;              // The own one, as signed.
-    std::vector<base::Bytes> lists;  // Of revocations, as signed: one an authority, the first authority's first.
+    base::Bytes ticket;                 // The own one, as signed.
+    std::vector<base::Bytes> lists;     // Of revocations, as signed: one an authority, the first authority's first.
+    std::vector<base::Bytes> visits{};  // Tickets for other meshes.
 };
 
 // To the layer above.

@@ -76,6 +76,24 @@ std::vector<paths::SeedStanding> Node::seeds() const {
     return impl_->mesh_ ? impl_->mesh_->seeds.standings() : std::vector<paths::SeedStanding>{};
 }
 
+std::vector<paths::SeedStanding> Node::missed_fabric_seeds() const {
+    if (!impl_->mesh_) return {};
+    const base::TopicId& backbone = impl_->mesh_->fabric.topic();
+    const auto seeds = impl_->topic_seeds_.find(backbone);
+    const Topic* topic = impl_->gossip_.find(backbone);
+    if (seeds == impl_->topic_seeds_.end() || topic == nullptr) return {};
+    if (!std::ranges::all_of(topic->membership().active(), [&](const auto& peer) { return is_member(peer); }))
+        return {};
+    std::vector<paths::SeedStanding> missed = seeds->second.standings();
+    std::erase_if(missed, [&](const auto& seed) { return !seed.missed_since || is_member(seed.addr.id); });
+    return missed;
+}
+
+bool Node::is_seed(const base::EndpointId& id) const {
+    return impl_->mesh_ && (std::ranges::count(impl_->mesh_->config.seeds, id, &wire::EndpointAddr::id) > 0 ||
+                            std::ranges::count(impl_->mesh_->config.fabric_seeds, id, &wire::EndpointAddr::id) > 0);
+}
+
 std::size_t Node::lost_members(base::TimePoint now) const {
     return impl_->mesh_ ? impl_->mesh_->remembered.missed(now) : 0;
 }

@@ -136,9 +136,11 @@ void AddressBook::add_on_this_machine(std::vector<Candidate>& candidates) const 
 std::vector<base::SocketAddr> AddressBook::to_dial(const base::EndpointId& id, base::TimePoint now) {
     std::vector<base::SocketAddr> result;
     const auto all = candidates(id, now);
+    std::vector<wire::RelayUrl> relays;
     for (const Candidate& candidate : all)  // Rule 7.
-        if (const auto* relay = std::get_if<wire::RelayUrl>(&candidate.addr); relay && result.size() < kRelaysDialled)
-            result.push_back(relays_.of({*relay, id}));
+        if (const auto* relay = std::get_if<wire::RelayUrl>(&candidate.addr)) relays.push_back(*relay);
+    for (const wire::RelayUrl& relay : one_version_of(std::move(relays), family_))
+        if (result.size() < kRelaysDialled) result.push_back(relays_.of({relay, id}));
     for (const Candidate& candidate : all)
         if (const auto* direct = std::get_if<base::SocketAddr>(&candidate.addr)) result.push_back(*direct);
     if (result.size() > config_.dialled_max) {

@@ -22,7 +22,7 @@
 //     longest goes), dialled_max in one dial, since each gets a datagram at once. All are counted. Unspecified
 //     and multicast addresses and port 0 cannot be dialled and are refused.
 //  7. A relay is dialled by the address that stands for the peer behind it (relay_addrs.hpp). Relays come first in the
-//     list, kRelaysDialled at most, so that the bound of a dial does not cut them off: they may be the only way. A
+//     list, kRelaysDialled at most and of one IP version, so that the bound of a dial does not cut them off. A
 //     peer waits only at the relays that its digest names: that a former one worked says nothing.
 
 #include <array>
@@ -82,7 +82,12 @@ public:
     void forget(const base::EndpointId& id);
 
     // Where this node listens on this machine.
-    void set_own(std::span<const base::SocketAddr> own) { own_.set(own); }
+    void set_own(std::span<const base::SocketAddr> own) {
+        own_.set(own);
+        if (!own.empty()) family_ = own.front().family;
+    }
+    // By which this machine reaches others best: that of its first address.
+    [[nodiscard]] base::IpFamily family() const { return family_; }
     // Addresses that this machine had before the node started.
     void add_former(std::span<const base::SocketAddr> former) { own_.add_former(former); }
     [[nodiscard]] const OwnAddresses& own() const { return own_; }
@@ -128,6 +133,7 @@ private:
 
     AddressBookConfig config_;
     OwnAddresses own_;
+    base::IpFamily family_ = base::IpFamily::v4;
     RelayAddrs relays_;
     std::map<base::EndpointId, Endpoint> endpoints_;
     std::map<std::uint64_t, base::EndpointId> by_use_;

@@ -64,6 +64,11 @@ bool OwnAddresses::has_ip(const SocketAddr& addr) const {
     return std::any_of(present_.begin(), present_.end(), [&](const SocketAddr& own) { return same_ip(own, addr); });
 }
 
+bool OwnAddresses::has(base::IpFamily family) const {
+    const auto leads_out = [&](const base::SocketAddr& own) { return own.family == family && !own.is_loopback(); };
+    return present_.empty() || std::ranges::any_of(present_, leads_out);
+}
+
 bool OwnAddresses::was_here(const SocketAddr& addr) const {
     return std::find(former_.begin(), former_.end(), without_port(addr)) != former_.end();
 }

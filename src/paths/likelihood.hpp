@@ -42,6 +42,8 @@ public:
     // What this machine has and had, without ports and loopback.
     [[nodiscard]] std::vector<base::SocketAddr> machine() const;
     [[nodiscard]] bool is_here(const base::SocketAddr& addr) const { return present_.contains(addr); }
+    // Whether it has an address of this IP version beside loopback; or nothing is known.
+    [[nodiscard]] bool has(base::IpFamily family) const;
     // This machine had the IP address, and does not have it any more.
     [[nodiscard]] bool was_here(const base::SocketAddr& addr) const;
     [[nodiscard]] Likelihood judge(const base::SocketAddr& addr) const;

@@ -118,6 +118,10 @@ bool ObservedAddresses::is_own(const base::SocketAddr& addr) const {
            std::any_of(local_.begin(), local_.end(), same_ip);
 }
 
+bool ObservedAddresses::is_seen_from_outside() const {
+    return std::ranges::any_of(observations_, [](const Observation& seen) { return !is_inside(seen.address); });
+}
+
 NatMapping ObservedAddresses::mapping(base::IpFamily family) const {
     const Seen seen = this->seen(family);
     if (seen.ports.empty()) return NatMapping::unknown;
@@ -153,9 +157,12 @@ std::vector<base::SocketAddr> ObservedAddresses::to_punch() const {
         const NatMapping kind = mapping(family);
         const Seen seen = this->seen(family);
         const bool is_told = kind == NatMapping::none || kind == NatMapping::endpoint_independent;
-        if (is_told || seen.ports.empty()) continue;
+        if (seen.ports.empty()) continue;
         base::SocketAddr addr = seen.ip;
         addr.port = seen.ports.back();
+        // Of several addresses, this machine may send from one that it does not announce.
+        if (kind == NatMapping::none && !addr.is_loopback() && std::ranges::count(own_, addr) == 0) out.push_back(addr);
+        if (is_told) continue;
         if (kind != NatMapping::unknown) out.push_back(addr);  // Otherwise it is there already.
         const int step = kind == NatMapping::random    ? 0
                          : kind == NatMapping::counted ? seen.ports.back() - seen.ports[seen.ports.size() - 2]

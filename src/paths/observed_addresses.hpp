@@ -87,6 +87,8 @@ public:
             });
         });
     }
+    // Some peer sees a public address, so it is not in the same private network.
+    [[nodiscard]] bool is_seen_from_outside() const;
     // Peers see an address that is not announced as an own one.
     [[nodiscard]] bool is_behind_nat() const {
         return std::any_of(kFamilies.begin(), kFamilies.end(), [&](base::IpFamily family) {

@@ -9,19 +9,9 @@
 
 namespace grapevine::paths {
 
-namespace {
-
-// Sizes that are tried: of Ethernet, of a tunnel or PPPoE on it, and of a tunnel within a tunnel.
-constexpr std::array<std::size_t, 3> kSizes{kPacketMax, 1392, 1280};
-
-// The next size to try after `failed`; 0: none that is more than the path carries already.
-std::size_t next_size(std::size_t failed, std::size_t known) {
-    for (const std::size_t size : kSizes)
-        if (size < failed && size > known) return size;
-    return 0;
+UsePath PeerPaths::use(const base::EndpointId& id, const Path& path) {
+    return {id, path.route, std::max(path.packet_max, kPacketMin)};
 }
-
-}  // namespace
 
 void PeerPaths::on_connected(Session session, const base::EndpointId& id, const wire::ProbeKeys& keys,
                              const Route& route, base::TimePoint now, PathEffects& out) {
@@ -37,10 +27,12 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
     Path* path = find(*peer, route.remote);
     if (path == nullptr) path = add(*peer, route);
     path->route = route;
-    path->answered_at = now;
+    path->answered_at = path->proven_at = now;
     path->unanswered = 0;
+    path->is_narrow = false;
+    // On the first way, QUIC finds out by itself what it carries.
+    path->packet_max = std::max(path->packet_max, is_first ? kPacketMax : kPacketMin);
     if (is_first) {
-        path->packet_max = kPacketMax;  // QUIC finds out by itself what it carries.
         peer->active = route.remote;
         if (is_relayed(route.remote)) peer->seek_at = now;
         peer->seek_wait = config_.seek_first;
@@ -49,8 +41,8 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
         if (active == nullptr || (active != path && (peer->doubted_at || is_better(*path, *active))))
             move(id, *peer, *path, PathCause::better, now, out);
         else
-            out.push_back(UsePath{id, active->route, active->packet_max});  // The new connection joins the others.
-        if (peer->active != route.remote) doubt(*peer, now, out);           // Has the peer come back elsewhere?
+            out.push_back(use(id, *active));                       // The new connection joins the others.
+        if (peer->active != route.remote) doubt(*peer, now, out);  // Has the peer come back elsewhere?
     } else if (is_relayed(route.remote) && !is_relayed(peer->active)) {
         doubt(*peer, now, out);  // Once it speaks, both take the same way.
     }
@@ -119,7 +111,7 @@ bool PeerPaths::may_send_hearsay(base::SocketAddr to, base::TimePoint now) {
     return hearsay_.find_or_insert(to)->take(config_.hearsay, now);
 }
 
-void PeerPaths::ask(Peer& peer, Path& path, std::size_t size, base::TimePoint now, PathEffects& out) {
+void PeerPaths::ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     const bool is_hearsay = !path.answered_at && !is_relayed(path.route.remote) && path.route.remote != peer.active;
     const auto may_ask = [&] {
         return path.unanswered < kHearsayQuestions && !peer.hearsay.empty(config_.hearsay_of_peer, now) &&
@@ -136,30 +128,17 @@ void PeerPaths::ask(Peer& peer, Path& path, std::size_t size, base::TimePoint no
     }
     ++counters_.questions_sent;
     ++path.unanswered;
-    path.question = Question{rng_.next(), now, size};
+    if (!path.question) path.question = Question{rng_.next(), now};
     path.asked_at = now;
-    path.again_at = now + config_.again;
-    const wire::PathProbe probe{wire::ProbeKind::question, path.question->nonce, {}};
-    out.push_back(SendProbe{path.route, wire::encode(probe, peer.sessions.back().keys.ours, size)});
-}
-
-// Rule 8.
-void PeerPaths::ask_larger(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
-    if (path.packet_max < kPacketMax) ask(peer, path, kPacketMax, now, out);
+    const auto offset = static_cast<std::uint64_t>((now - path.question->at).count());
+    path.again_at = now + std::max(config_.again, 2 * path.rtt);
+    const wire::PathProbe probe{wire::ProbeKind::question, path.question->nonce + offset, {}};
+    out.push_back(SendProbe{path.route, wire::encode(probe, peer.sessions.back().keys.ours)});
 }
 
 void PeerPaths::ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     path.again_at.reset();
-    if (!path.question) return;
-    const std::size_t size = path.question->size;
-    if (size > kPacketMin) {
-        path.question.reset();
-        path.unanswered = 0;  // The size was too much, not the way.
-        const std::size_t next = next_size(size, path.packet_max);
-        if (next > 0) ask(peer, path, next, now, out);
-    } else if (path.unanswered < kHearsayQuestions) {
-        ask(peer, path, size, now, out);
-    }
+    if (path.question && path.unanswered < kHearsayQuestions) ask(peer, path, now, out);
 }
 
 base::Duration PeerPaths::patience(Peer& peer) const {
@@ -174,24 +153,24 @@ base::Duration PeerPaths::patience(Peer& peer) const {
 void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
     if (!peer.doubted_at) peer.doubted_at = now;
     if (!peer.decide_at) peer.decide_at = now + patience(peer);
-    for (Path& path : peer.paths) {
-        const bool is_known = path.answered_at || is_relayed(path.route.remote) || path.route.remote == peer.active;
-        const bool is_small = path.question && path.question->size <= kPacketMin;
-        const bool is_open = is_small && now - path.question->at < config_.again;
-        if (!is_known || is_open) continue;
+    const auto verify = [&](Path& path, std::size_t copies) {
+        if (path.question && now - *path.asked_at < std::max(config_.again, 2 * path.rtt)) return;
         path.unanswered = 0;
-        ask(peer, path, wire::kProbeBytesMin, now, out);
-        // A lost datagram is no broken way.
-        const bool was_asked = path.question && path.question->at == now;
-        if (!was_asked || path.route.remote != peer.active) continue;
-        const PathEffect question = out.back();
-        out.insert(out.end(), kDoubtCopies - 1, question);
-    }
+        const std::size_t before = out.size();
+        ask(peer, path, now, out);
+        if (out.size() > before) out.insert(out.end(), copies - 1, PathEffect(out.back()));
+    };
+    if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // A lost datagram is no broken way.
+    for (Path& path : peer.paths)
+        if (path.route.remote != peer.active && (path.answered_at || is_relayed(path.route.remote))) verify(path, 1);
 }
 
 void PeerPaths::on_quiet(const base::EndpointId& id, base::TimePoint now, PathEffects& out) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
+    // A way that has just answered is slow, not broken.
+    const Path* active = find(*peer, peer->active);
+    if (active != nullptr && active->answered_at && now - *active->answered_at < active->rtt) return;
     const bool is_new = !peer->doubted_at;
     doubt(*peer, now, out);
     if (is_new && (peer->speaks || peer->deaf < kDeafQuestions)) out.push_back(SeekPaths{id});
@@ -206,9 +185,9 @@ void PeerPaths::suggest(const base::EndpointId& id, std::span<const base::Socket
         if (!can_be_a_node(addr) || addr == peer->active) continue;
         Path* path = find(*peer, addr);
         if (path == nullptr) path = add(*peer, Route{{}, addr});
-        if (path->asked_at && now - *path->asked_at < config_.again) continue;
+        if (path->asked_at && now - *path->asked_at < std::max(config_.again, path->rtt)) continue;
         path->unanswered = 0;
-        ask(*peer, *path, wire::kProbeBytesMin, now, out);
+        ask(*peer, *path, now, out);
     }
     schedule(id, *peer);
 }
@@ -220,8 +199,16 @@ void PeerPaths::suggest(const base::EndpointId& id, const Route& route, base::Ti
     if (path == nullptr) path = add(*peer, route);
     path->route = route;
     path->unanswered = 0;
-    ask(*peer, *path, wire::kProbeBytesMin, now, out);
+    ask(*peer, *path, now, out);
     schedule(id, *peer);
+}
+
+void PeerPaths::ask_active(const base::EndpointId& id, base::TimePoint now, PathEffects& out) {
+    Peer* peer = peers_.find(id);
+    if (Path* active = peer == nullptr ? nullptr : find(*peer, peer->active)) {
+        ask(*peer, *active, now, out);
+        schedule(id, *peer);
+    }
 }
 
 std::optional<base::Bytes> PeerPaths::open_question(const base::EndpointId& id, OpenUse use) {
@@ -229,13 +216,6 @@ std::optional<base::Bytes> PeerPaths::open_question(const base::EndpointId& id, 
     if (peer == nullptr) return std::nullopt;
     peer->open = OpenQuestion{rng_.next(), use};
     return wire::encode({wire::ProbeKind::question, peer->open->nonce, {}}, peer->sessions.back().keys.ours);
-}
-
-bool PeerPaths::uses_port(const base::EndpointId& id, std::uint16_t port) const {
-    const Peer* peer = peers_.find(id);
-    return peer != nullptr && std::any_of(peer->paths.begin(), peer->paths.end(), [&](const Path& path) {
-               return path.route.local.port == port && (path.answered_at || path.route.remote == peer->active);
-           });
 }
 
 void PeerPaths::on_port_closed(const base::EndpointId& id, std::uint16_t port) {
@@ -255,13 +235,18 @@ void PeerPaths::open_nats(std::span<const base::SocketAddr> addrs, base::TimePoi
     }
 }
 
+void PeerPaths::open_first_router(const Route& route, base::TimePoint now, PathEffects& out) {
+    if (can_be_a_node(route.remote) && !is_relayed(route.remote) && may_send_hearsay(route.remote, now))
+        out.insert(out.end(), kHearsayQuestions, SendProbe{route, wire::empty_path_probe(), kFirstRouterOnly});
+}
+
 void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
     for (auto& [id, peer] : peers_) {
         for (Path& path : peer.paths)
             path.route.local.ip = {};  // The kernel chooses; the socket stays the same.
         // At once: the kernel sends nothing from an address that is gone.
         if (const Path* active = find(peer, peer.active); active != nullptr && peer.speaks)
-            out.push_back(UsePath{id, active->route, active->packet_max});
+            out.push_back(use(id, *active));
         doubt(peer, now, out);
         peer.seek_wait = config_.seek_first;
         if (is_relayed(peer.active)) peer.seek_at = now;
@@ -272,6 +257,10 @@ void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
 std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::ByteView datagram, base::TimePoint now,
                                                        PathEffects& out, PortUse port) {
     const auto tag = wire::tag_of(datagram);
+    if (tag == wire::ProbeTag{}) {
+        on_knock(from, datagram, now, out);
+        return std::nullopt;
+    }
     const auto owner = tag ? tags_.find(*tag) : tags_.end();
     if (owner == tags_.end()) {
         ++counters_.dropped_stranger;
@@ -288,7 +277,7 @@ std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::
     }
     const Path* active = find(peer, peer.active);
     if (!std::exchange(peer.speaks, true) && active != nullptr)  // Rule 1.
-        out.push_back(UsePath{id, active->route, active->packet_max});
+        out.push_back(use(id, *active));
     if (probe->kind == wire::ProbeKind::question)
         on_question(id, peer, *keys, from, *probe, port, now, out);
     else if (peer.open && peer.open->nonce == probe->nonce)
@@ -309,14 +298,17 @@ void PeerPaths::on_question(const base::EndpointId&, Peer& peer, const Keys& key
     Path* path = find(peer, from.remote);
     if (path == nullptr) path = add(peer, from);
     const bool is_other = port == PortUse::side && path->route.local.port != from.local.port;
-    const bool was_asked = !is_other && path->asked_at && now - *path->asked_at < config_.again;
+    // A way that has just answered is not asked again: else each question would cause the next, on a long round trip.
+    const base::Duration lately = std::max(path->question ? config_.again : config_.seek_first, 2 * path->rtt);
+    const bool was_asked = !is_other && path->asked_at && now - *path->asked_at < lately;
     path->route.local = from.local;
     if (!was_asked) {
         path->unanswered = 0;
-        ask(peer, *path, wire::kProbeBytesMin, now, out);
+        ask(peer, *path, now, out);
     }
     const Path* active = find(peer, peer.active);  // Rule 4.
-    const bool was_verified = active != nullptr && active->asked_at && now - *active->asked_at < config_.seek_first;
+    const bool was_verified = active != nullptr && active->asked_at &&
+                              now - *active->asked_at < std::max(config_.seek_first, 2 * active->rtt);
     if (!peer.doubted_at && !was_verified) doubt(peer, now, out);
 }
 
@@ -331,39 +323,47 @@ void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Rou
     path->route.local = from.local;
     path->answered_at = now;
     path->unanswered = 0;
-    consider(id, peer, *path, now, out);
+    measure(peer, *path, now, out);
 }
 
 void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                           base::TimePoint now, PathEffects& out) {
     Path* path = find(peer, from.remote);
-    if (path == nullptr || !path->question || path->question->nonce != probe.nonce) {
+    if (path != nullptr && take_size(id, peer, *path, probe.nonce, now, out)) return;
+    const bool is_open = path != nullptr && path->question;
+    const base::Duration offset(static_cast<base::Duration::rep>(is_open ? probe.nonce - path->question->nonce : 0));
+    if (!is_open || offset < base::Duration{} || offset > *path->asked_at - path->question->at) {
         ++counters_.dropped_late;
         return;
     }
     ++counters_.answers_received;
-    const base::Duration rtt = now - path->question->at;
-    const std::size_t size = path->question->size;
+    path->proven_at = path->question->at + offset;
+    const base::Duration rtt = now - path->proven_at;
     const bool is_from_elsewhere = path->route.local != from.local;
-    path->rtt = path->rtt == base::Duration{} ? rtt : (path->rtt * 7 + rtt) / 8;
+    path->rtt = path->rtt == base::Duration{} ? rtt : (path->rtt + rtt) / 2;
     path->answered_at = now;
     path->question.reset();
     path->again_at.reset();
     path->unanswered = 0;
     path->route.local = from.local;
     if (probe.seen_at) out.push_back(SeenAt{id, *probe.seen_at});
-    const bool is_larger = size > path->packet_max;
-    path->packet_max = std::max(path->packet_max, size);
-    if (path->route.remote != peer.active) return consider(id, peer, *path, now, out);
-    if (peer.doubted_at) ask_larger(peer, *path, now, out);  // The doubt may have cut that short.
-    peer.doubted_at.reset();
-    peer.decide_at.reset();
-    if (!is_relayed(peer.active)) peer.seek_at.reset();
-    if (is_larger || is_from_elsewhere) out.push_back(UsePath{id, path->route, path->packet_max});
+    const bool is_active = path->route.remote == peer.active;
+    const bool was_doubted = is_active && std::exchange(peer.doubted_at, std::nullopt);
+    if (is_active) {
+        peer.decide_at.reset();
+        if (!is_relayed(peer.active) && !path->is_narrow) peer.seek_at.reset();
+        if (is_from_elsewhere) out.push_back(use(id, *path));
+    }
+    if (path->measurement && path->measurement->step)
+        on_too_large(id, peer, *path, now, out);
+    else if (was_doubted || path->packet_max == 0)
+        measure(peer, *path, now, out);
+    if (!is_active) consider(id, peer, *path, now, out);
 }
 
 // Rule 5.
 bool PeerPaths::is_better(const Path& path, const Path& than) const {
+    if (path.packet_max == 0 || than.is_narrow) return path.packet_max > 0;
     const bool relayed = is_relayed(path.route.remote);
     if (relayed != is_relayed(than.route.remote)) return !relayed;
     if (path.rtt == base::Duration{} || than.rtt == base::Duration{}) return false;
@@ -372,8 +372,11 @@ bool PeerPaths::is_better(const Path& path, const Path& than) const {
 
 void PeerPaths::consider(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     const Path* active = find(peer, peer.active);
-    if (active == nullptr || is_better(path, *active)) return move(id, peer, path, PathCause::better, now, out);
-    if (peer.doubted_at && now >= *peer.doubted_at + patience(peer)) move(id, peer, path, PathCause::lost, now, out);
+    if (path.packet_max == 0) return;
+    const PathCause cause = active != nullptr && active->is_narrow ? PathCause::narrow : PathCause::better;
+    if (active == nullptr || is_better(path, *active)) return move(id, peer, path, cause, now, out);
+    if (peer.doubted_at && path.proven_at >= *peer.doubted_at && now >= *peer.doubted_at + patience(peer))
+        move(id, peer, path, PathCause::lost, now, out);
 }
 
 void PeerPaths::decide(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out) {
@@ -381,8 +384,8 @@ void PeerPaths::decide(const base::EndpointId& id, Peer& peer, base::TimePoint n
     if (!peer.doubted_at) return;
     Path* best = nullptr;
     for (Path& path : peer.paths) {
-        if (path.route.remote == peer.active || !path.answered_at || *path.answered_at < *peer.doubted_at) continue;
-        if (best == nullptr || is_better(path, *best)) best = &path;
+        if (path.route.remote == peer.active || !path.answered_at || path.proven_at < *peer.doubted_at) continue;
+        if (best == nullptr ? path.packet_max > 0 : is_better(path, *best)) best = &path;
     }
     if (best != nullptr) return move(id, peer, *best, PathCause::lost, now, out);
     // The routers of both sides may have other addresses, which the others see.
@@ -394,7 +397,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
     ++counters_.moved;
     // From now on QUIC measures the other way (rule 8).
     Path* before = find(peer, peer.active);
-    if (before != nullptr && !is_relayed(peer.active)) before->packet_max = kPacketMin;
+    if (before != nullptr && !is_relayed(peer.active)) before->packet_max = 0;
     const bool was_lost = cause == PathCause::lost && peer.doubted_at;
     const base::Duration silence = was_lost ? now - *peer.doubted_at : base::Duration{};
     if (Path* from = find(peer, peer.active); from != nullptr && cause == PathCause::lost) {
@@ -402,7 +405,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
         from->answered_at.reset();
         from->rtt = {};
     }
-    out.push_back(UsePath{id, to.route, to.packet_max});
+    out.push_back(use(id, to));
     out.push_back(PathChanged{id, peer.active, to.route.remote, cause, silence});
     peer.active = to.route.remote;
     peer.doubted_at.reset();
@@ -412,7 +415,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
         peer.seek_wait = config_.seek_first;
         peer.seek_at = now + peer.seek_wait;
     }
-    ask_larger(peer, to, now, out);
+    measure(peer, to, now, out);
 }
 
 void PeerPaths::on_own_address(base::TimePoint now) {
@@ -429,7 +432,7 @@ void PeerPaths::ask_observers(base::TimePoint now, PathEffects& out) {
     for (auto& [id, peer] : peers_) {
         Path* path = is_relayed(peer.active) ? nullptr : find(peer, peer.active);
         if (path == nullptr || peer.doubted_at || (!peer.speaks && peer.deaf >= kDeafQuestions)) continue;
-        ask(peer, *path, wire::kProbeBytesMin, now, out);
+        ask(peer, *path, now, out);
         schedule(id, peer);
         if (++asked == kObserversAsked) return;
     }
@@ -445,13 +448,14 @@ void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
         if (peer.seek_at && *peer.seek_at <= now) {
             // Rule 9. The ways that are sought may all be closed: that says nothing of the peer.
             Path* active = peer.speaks ? nullptr : find(peer, peer.active);
-            if (active != nullptr) ask(peer, *active, wire::kProbeBytesMin, now, out);
+            if (active != nullptr) ask(peer, *active, now, out);
+            const bool is_repeated = peer.seek_wait > config_.seek_first;
             peer.seek_wait = std::min(peer.seek_wait * 2, config_.seek_max);
             peer.seek_at = now + peer.seek_wait;
             if (!peer.speaks && peer.deaf >= kDeafQuestions)
                 peer.seek_at.reset();
             else
-                out.push_back(SeekPaths{id, true});
+                out.push_back(SeekPaths{id, true, is_repeated});
             ask_observers(now, out);
         }
         schedule(id, peer);
@@ -470,28 +474,6 @@ void PeerPaths::schedule(const base::EndpointId& id, Peer& peer) {
     if (peer.due) due_.erase({*peer.due, id});
     peer.due = due;
     if (due) due_.insert({*due, id});
-}
-
-std::optional<base::SocketAddr> PeerPaths::active(const base::EndpointId& id) const {
-    const Peer* peer = peers_.find(id);
-    return peer == nullptr ? std::nullopt : std::optional(peer->active);
-}
-
-bool PeerPaths::speaks(const base::EndpointId& id) const {
-    const Peer* peer = peers_.find(id);
-    return peer != nullptr && peer->speaks;
-}
-
-std::vector<PathRow> PeerPaths::rows(const base::EndpointId& id) const {
-    std::vector<PathRow> rows;
-    const Peer* peer = peers_.find(id);
-    if (peer == nullptr) return rows;
-    for (const Path& path : peer->paths) {
-        const bool is_active = path.route.remote == peer->active;
-        rows.push_back({path.route.remote, is_active, is_active && peer->doubted_at.has_value(), path.answered_at,
-                        path.asked_at, path.rtt});
-    }
-    return rows;
 }
 
 }  // namespace grapevine::paths

@@ -13,8 +13,8 @@
 //  2. Nothing is sent while all is well. The active way is measured by the traffic that it carries, and a relay is kept
 //     open by its own connection.
 //  3. When the transport misses an acknowledgement (on_quiet), the active way is in doubt: it and the spare ones are
-//     asked at once. If it does not answer within 1.5 round trips (between patience_min and patience_max), the best one
-//     that has answered takes its place.
+//     asked, it first. If it does not answer within 1.5 round trips (between patience_min and patience_max), the best
+//     one that has answered takes its place.
 //  4. A question over another way says that the peer itself may be in doubt, so we verify ours as well. Without that,
 //     only one direction of a broken way would heal at once.
 //  5. A direct way beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least.
@@ -27,14 +27,18 @@
 //     config.hearsay allows, whoever names them. No peer causes more than config.hearsay_of_peer allows, whatever it
 //     names. In a hole punch two suffice: the first opens our NAT, and the peer's
 //     then comes in.
-//  8. A way that was not QUIC's from the start carries packets of kPacketMin until a larger probe came through, since
-//     QUIC measured the size of another one.
+//  8. A direct way is used only with packets of a size that it was shown to carry (RFC 8899). It is measured before it
+//     is first used, and again after each doubt, at most once in seek_first: a large question is sent, and a small one
+//     behind it. If only the small one is answered, the next smaller size is tried, so no timer has to guess how slow
+//     the link is. A way that does not carry kPacketMin is *narrow*, and any other one is better.
 //  9. A peer that never answered or asked is of an older release, or of another program: after kDeafQuestions nothing
 //     more is asked.
 // 10. An open question may go out by many routes at once, since nobody knows which one leads to the peer
 //     (port_guessing.hpp). By whichever the answer comes, that is a way.
 // 11. Bounds: peers_max peers, of which a further one is refused, and uses the way by which it came; paths_max ways of
 //     one peer, where the oldest that never answered makes room.
+// 12. Anybody may knock: a question with a key that is no secret, whose answer is shorter and says nothing. Who answers
+//     a knock but no handshake is probably behind a narrow way. At most kKnocksAnswered are answered.
 
 #include <array>
 #include <cstddef>
@@ -64,6 +68,9 @@ inline constexpr std::uint32_t kDeafQuestions = 48;
 // Datagrams with one question to a way in doubt: if a fifth of all is lost, one of sixty good ways is left in vain.
 inline constexpr std::size_t kDoubtCopies = 4;
 inline constexpr std::size_t kObserversAsked = 2;
+inline constexpr base::RateLimit kKnocksAnswered{20, 20};
+// A packet with this time to live passes the first router, and ends at the next one.
+inline constexpr std::uint8_t kFirstRouterOnly = 2;
 
 // Of the UDP port at which a datagram came in.
 enum class PortUse : std::uint8_t {
@@ -101,6 +108,7 @@ struct Route {
 struct SendProbe {
     Route route;
     base::Bytes datagram;
+    std::uint8_t hop_limit = 0;  // 0: the usual one.
     friend bool operator==(const SendProbe&, const SendProbe&) = default;
 };
 // All connections with the peer send there from now on, packets of at most `packet_max` bytes.
@@ -115,9 +123,10 @@ struct UsePath {
 struct SeekPaths {
     base::EndpointId peer;
     bool arranged = false;
+    bool is_repeated = false;  // An arranged search was in vain before.
     friend bool operator==(const SeekPaths&, const SeekPaths&) = default;
 };
-enum class PathCause : std::uint8_t { better, lost };
+enum class PathCause : std::uint8_t { better, lost, narrow };
 struct PathChanged {
     base::EndpointId peer;
     base::SocketAddr from, to;
@@ -132,7 +141,11 @@ struct SeenAt {
     OpenUse asked = OpenUse::way;
     friend bool operator==(const SeenAt&, const SeenAt&) = default;
 };
-using PathEffect = std::variant<SendProbe, UsePath, SeekPaths, PathChanged, SeenAt>;
+struct KnockAnswered {
+    base::SocketAddr remote;
+    friend bool operator==(const KnockAnswered&, const KnockAnswered&) = default;
+};
+using PathEffect = std::variant<SendProbe, UsePath, SeekPaths, PathChanged, SeenAt, KnockAnswered>;
 using PathEffects = std::vector<PathEffect>;
 
 struct PathRow {
@@ -142,6 +155,7 @@ struct PathRow {
     std::optional<base::TimePoint> answered_at;
     std::optional<base::TimePoint> asked_at;
     base::Duration rtt{};  // Zero: not measured by probes.
+    bool is_narrow = false;
 };
 
 struct PeerPathsCounters {
@@ -171,12 +185,19 @@ public:
     // Somebody who is not connected waits there: an empty datagram to each, within the bounds of rule 7, makes the NATs
     // in front of us take what comes from there for an answer.
     void open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out);
+    // The same from a port of ours, for the first router alone (port_guessing.hpp, rule 7).
+    void open_first_router(const Route& route, base::TimePoint now, PathEffects& out);
+    // Rule 12, within the bounds of rule 7. KnockAnswered may follow.
+    void knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out);
     // This node can be reached elsewhere than before (rule 6).
     void on_own_address(base::TimePoint now);
     // Addresses that may lead to a connected peer. Those that stand for a relay are of this node's own making.
     void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
                  PathEffects& out);
     void suggest(const base::EndpointId& peer, const Route& route, base::TimePoint now, PathEffects& out);
+    // Asks the active way alone. And when the last question was sent that it has answered.
+    void ask_active(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
     // Rule 10. Absent: the peer is not connected. The next one takes the place of this one.
     [[nodiscard]] std::optional<base::Bytes> open_question(const base::EndpointId& peer, OpenUse use);
     // Whether a way by this port of ours works, or did when it was used last.
@@ -200,10 +221,17 @@ public:
     [[nodiscard]] const PeerPathsCounters& counters() const { return counters_; }
 
 private:
+    // When it is repeated, the time since `at` is added to its nonce. So an answer counts however long it waited in the
+    // queue of a slow link, and tells its own round trip.
     struct Question {
         std::uint64_t nonce = 0;
         base::TimePoint at;
-        std::size_t size = 0;
+    };
+    // Rule 8. The nonce of a large question is `nonce` plus its size, so that a late answer tells its size, too.
+    struct Measurement {
+        std::uint64_t nonce = 0;
+        std::optional<std::size_t> step;  // Which size is being tried.
+        base::TimePoint at;               // When that was sent.
     };
     struct OpenQuestion {
         std::uint64_t nonce = 0;
@@ -211,10 +239,13 @@ private:
     };
     struct Path {
         Route route;
-        std::size_t packet_max = kPacketMin;
+        std::size_t packet_max = 0;  // That it is known to carry.
+        std::optional<Measurement> measurement;
+        bool is_narrow = false;
         base::Duration rtt{};
         std::optional<base::TimePoint> answered_at;
-        std::optional<Question> question;  // The last one, while it is open.
+        base::TimePoint proven_at;         // When the question was sent that was answered last.
+        std::optional<Question> question;  // While it is open.
         std::optional<base::TimePoint> asked_at;
         std::optional<base::TimePoint> again_at;
         std::uint8_t unanswered = 0;
@@ -244,9 +275,8 @@ private:
 
     Path* find(Peer& peer, const base::SocketAddr& remote);
     Path* add(Peer& peer, const Route& route);
-    void ask(Peer& peer, Path& path, std::size_t size, base::TimePoint now, PathEffects& out);
+    void ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     [[nodiscard]] bool may_send_hearsay(base::SocketAddr to, base::TimePoint now);
-    void ask_larger(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void doubt(Peer& peer, base::TimePoint now, PathEffects& out);
     void on_question(const base::EndpointId& id, Peer& peer, const Keys& keys, const Route& from,
@@ -255,6 +285,15 @@ private:
                         base::TimePoint now, PathEffects& out);
     void on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                    base::TimePoint now, PathEffects& out);
+    // peer_paths_sizes.cpp
+    void measure(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    void try_size(Peer& peer, Path& path, std::size_t step, base::TimePoint now, PathEffects& out);
+    void on_too_large(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] bool take_size(const base::EndpointId& id, Peer& peer, Path& path, std::uint64_t nonce,
+                                 base::TimePoint now, PathEffects& out);
+    void on_knock(const Route& from, base::ByteView datagram, base::TimePoint now, PathEffects& out);
+
+    [[nodiscard]] static UsePath use(const base::EndpointId& id, const Path& path);
     void consider(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void decide(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out);
     void move(const base::EndpointId& id, Peer& peer, Path& to, PathCause cause, base::TimePoint now, PathEffects& out);
@@ -270,6 +309,8 @@ private:
     std::map<wire::ProbeTag, Owner> tags_;
     std::set<std::pair<base::TimePoint, base::EndpointId>> due_;
     base::BoundedMap<base::SocketAddr, base::TokenBucket> hearsay_;  // By IP address or /64.
+    std::optional<std::uint64_t> knock_nonce_;
+    base::TokenBucket knocks_answered_;
     PeerPathsCounters counters_;
 };
 

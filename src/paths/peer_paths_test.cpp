@@ -50,6 +50,12 @@ protected:
         }
         return answered;
     }
+    // Also those that the answers lead to.
+    void answer_all(const base::SocketAddr& remote, std::size_t size_max = kPacketMax,
+                    const base::SocketAddr& local = {}) {
+        while (answer(remote, size_max, local) > 0) {
+        }
+    }
     void ask_from(const base::SocketAddr& remote) {
         const wire::PathProbe word{wire::ProbeKind::question, ++nonce_, {}};
         paths_.on_datagram({{}, remote}, wire::encode(word, peer_keys_.ours), now_, out_);
@@ -112,13 +118,13 @@ TEST_F(PeerPathsTest, ADirectWayThatAnswersReplacesTheRelay) {  // Rules 5 and 8
     paths_.suggest(kPeer, candidates, now_, out_);
     now_ += 30ms;
     EXPECT_EQ(answer(at(3)), 1U);
-    EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(3)}, kPacketMin}}));
-    ASSERT_EQ(take<PathChanged>().size(), 1U);
-    EXPECT_EQ(paths_.active(kPeer), at(3));
+    EXPECT_TRUE(take<UsePath>().empty()) << "a small question proves nothing";
     EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1)}}));
     now_ += 30ms;
-    EXPECT_EQ(answer(at(3)), 1U) << "a large one";
+    EXPECT_EQ(answer(at(3)), 2U) << "a large one, and a small one behind it";
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(3)}, kPacketMax}}));
+    ASSERT_EQ(take<PathChanged>().size(), 1U);
+    EXPECT_EQ(paths_.active(kPeer), at(3));
 }
 
 TEST_F(PeerPathsTest, AWayThatCarriesLessIsUsedWithWhatItCarries) {  // Rule 8.
@@ -237,7 +243,7 @@ TEST_F(PeerPathsTest, AfterAChangeOfTheNetworkNothingIsSentFromTheFormerAddress)
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     EXPECT_EQ(answer(at(2), kPacketMax, before), 1U);
-    EXPECT_EQ(answer(at(2), kPacketMax, before), 1U) << "a large one";
+    EXPECT_EQ(answer(at(2), kPacketMax, before), 2U) << "a large one, and a small one behind it";
     ASSERT_EQ(take<UsePath>().back().route, (Route{before, at(2)}));
     now_ += 10s;
     paths_.on_network_changed(now_, out_);
@@ -296,8 +302,52 @@ TEST_F(PeerPathsTest, AWayThatIsUsedAgainIsMeasuredAgain) {  // Rule 8.
     out_.clear();
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     now_ += 20ms;
-    EXPECT_EQ(answer(at(2)), 1U);
-    EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, kPacketMin}}));
+    answer_all(at(2), 1300);
+    EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, 1280}}));
+}
+
+TEST_F(PeerPathsTest, ANarrowWayDoesNotReplaceTheRelay) {  // Rule 8.
+    connect(relay_);
+    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
+    answer_all(at(2), 1152);
+    EXPECT_EQ(paths_.active(kPeer), relay_);
+    EXPECT_TRUE(paths_.rows(kPeer).back().is_narrow);
+}
+
+TEST_F(PeerPathsTest, AWayInUseIsFollowedWhenItShrinksAndWhenItGrows) {  // Rule 8.
+    connect(at(2));
+    for (const std::size_t size : {1392U, 1200U, 1452U}) {
+        paths_.on_quiet(kPeer, now_ += 2s, out_);
+        answer_all(at(2), size);
+        EXPECT_EQ(take<UsePath>().back().packet_max, size);
+    }
+    paths_.on_quiet(kPeer, now_ += 2s, out_);
+    answer_all(at(2), 1152);
+    paths_.suggest(kPeer, std::vector{relay_}, now_, out_);
+    answer(relay_);
+    EXPECT_EQ(take<PathChanged>().at(0).cause, PathCause::narrow);
+}
+
+TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsQuestionWasRepeated) {
+    connect(relay_);
+    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
+    const PathEffects first = out_;
+    pass(2s);
+    out_ = first;
+    answer(at(2));
+    EXPECT_EQ(paths_.rows(kPeer).back().rtt, 2s);
+}
+
+TEST_F(PeerPathsTest, AKnockGetsAShorterAnswerButNotEveryOne) {  // Rule 12.
+    paths_.knock(at(2), now_, out_);
+    const base::Bytes knock = take<SendProbe>().at(0).datagram;
+    for (int i = 0; i < 100; ++i)
+        EXPECT_EQ(paths_.on_datagram({{}, at(3)}, knock, now_, out_), std::nullopt);
+    const auto answers = take<SendProbe>();
+    ASSERT_EQ(answers.size(), kKnocksAnswered.burst);
+    EXPECT_LT(answers[0].datagram.size(), knock.size());
+    paths_.on_datagram({{}, at(2)}, answers[0].datagram, now_, out_);
+    EXPECT_EQ(out_, PathEffects{KnockAnswered{at(2)}});
 }
 
 // A tunnel carries 1300 bytes. While a larger probe is on its way, QUIC misses a packet.
@@ -305,7 +355,7 @@ TEST_F(PeerPathsTest, AWayThatDropsALargeProbeIsNotTakenForBroken) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     now_ += 10ms;
-    EXPECT_EQ(answer(at(2), 1300), 1U);
+    answer_all(at(2), 1300);
     ASSERT_EQ(paths_.active(kPeer), at(2));
     now_ += 10ms;
     paths_.on_quiet(kPeer, now_, out_);
@@ -338,7 +388,7 @@ TEST_F(PeerPathsTest, AWayThatLosesAFifthOfAllPacketsIsSeldomLeft) {
         left += take<PathChanged>().size();
         out_.clear();
         paths_.suggest(kPeer, std::vector{at(2)}, now_ += 1s, out_);
-        answer(at(2));
+        answer_all(at(2));
         ASSERT_EQ(paths_.active(kPeer), at(2));
     }
     EXPECT_LE(left, 12U);
@@ -428,8 +478,9 @@ TEST_F(PeerPathsTest, AnOpenQuestionFindsAWayByWhicheverAddressItIsAnswered) {  
     const wire::PathProbe word{wire::ProbeKind::answer, probe->nonce, at(1)};
     now_ += 3s;
     EXPECT_EQ(paths_.on_datagram({{}, at(2, 41234)}, wire::encode(word, peer_keys_.ours), now_, out_), kPeer);
-    EXPECT_EQ(take<UsePath>().back(), (UsePath{kPeer, {{}, at(2, 41234)}, kPacketMin}));
     EXPECT_EQ(paths_.rows(kPeer).back().rtt, base::Duration{}) << "nobody knows when it was asked";
+    answer_all(at(2, 41234));
+    EXPECT_EQ(take<UsePath>().back(), (UsePath{kPeer, {{}, at(2, 41234)}, kPacketMax}));
     EXPECT_EQ(paths_.open_question(id(9), OpenUse::way), std::nullopt);
 }
 
@@ -462,7 +513,8 @@ TEST_F(PeerPathsTest, ASidePortIsPartOfItsWay) {
     paths_.on_datagram({side, at(2)}, wire::encode(word, peer_keys_.ours), now_, out_, PortUse::side);
     EXPECT_FALSE(paths_.uses_port(kPeer, 50000));
     EXPECT_EQ(answer(at(2), wire::kProbeBytesMin, side), 1U) << "it was just asked, but from the other port";
-    EXPECT_EQ(take<UsePath>().back(), (UsePath{kPeer, {side, at(2)}, kPacketMin}));
+    answer_all(at(2), kPacketMax, side);
+    EXPECT_EQ(take<UsePath>().back(), (UsePath{kPeer, {side, at(2)}, kPacketMax}));
     EXPECT_TRUE(paths_.uses_port(kPeer, 50000));
     paths_.on_network_changed(now_, out_);
     EXPECT_EQ(take<UsePath>().back().route.local.port, 50000);

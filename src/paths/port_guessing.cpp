@@ -60,9 +60,8 @@ bool PortGuessing::may_begin(const Peer& peer, base::TimePoint now) const {
     const auto recent =
         std::count_if(begun_.begin(), begun_.end(), [&](base::TimePoint begun) { return now - begun < kHour; });
     if (static_cast<std::size_t>(recent) >= config_.hourly_max) return false;
-    if (!peer.last) return true;
-    const base::Duration wait = peer.last->state == GuessState::hit ? config_.hit_wait : config_.missed_wait;
-    if (now - peer.last->begun_at >= wait) return true;
+    if (!peer.last || peer.last->state == GuessState::hit) return true;
+    if (now - peer.last->begun_at >= config_.missed_wait) return true;
     return peer.seen && host_of(*peer.seen) != host_of(peer.last->peer_at);
 }
 
@@ -164,7 +163,17 @@ void PortGuessing::send_batch(base::TimePoint now, GuessEffects& out) {
         out.emplace_back(SendProbe{route, attempt.question});
     }
     peers_.find(attempt.peer)->last->sent = attempt.sent;
-    attempt.next_at = attempt.sent < attempt.ports.size() ? now + config_.tick : attempt.ends_at;
+    const bool has_more = attempt.sent < attempt.ports.size();
+    if (has_more && attempt.sent % config_.window == 0) {
+        attempt.asked_at = now;
+        out.emplace_back(AskPeer{attempt.peer});
+    }
+    attempt.next_at = has_more && !attempt.asked_at ? now + config_.tick : attempt.ends_at;
+}
+
+void PortGuessing::on_answered(const base::EndpointId& id, base::TimePoint asked_at, base::TimePoint now) {
+    if (!running_ || running_->peer != id || !running_->asked_at || asked_at < *running_->asked_at) return;
+    running_->next_at = std::max(now, *std::exchange(running_->asked_at, std::nullopt) + config_.tick);
 }
 
 void PortGuessing::end(GuessState state, const std::optional<std::uint16_t>& kept) {
@@ -206,12 +215,23 @@ void PortGuessing::on_outer_ip(const std::optional<base::SocketAddr>& ip) {
 
 PortUse PortGuessing::use_of(std::uint16_t port) const {
     if (!side_ports_.contains(port)) return PortUse::own;
-    return lent_.contains(port) ? PortUse::lent : PortUse::side;
+    const auto lent = lent_.find(port);
+    return lent != lent_.end() && !lent->second.fresh_for ? PortUse::lent : PortUse::side;
 }
 
 void PortGuessing::on_hit(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
                           GuessEffects& out) {
+    if (fresh_port(id) == port) {
+        lent_.erase(port);
+        return keep(id, port, remote, out);
+    }
     if (!running_ || !running_->from_side_ports || running_->peer != id || kept_.contains(port)) return;
+    keep(id, port, remote, out);
+    end(GuessState::hit, port);
+}
+
+void PortGuessing::keep(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
+                        GuessEffects& out) {
     for (auto it = kept_.begin(); it != kept_.end();) {
         if (it->second.peer != id) {
             ++it;
@@ -222,7 +242,6 @@ void PortGuessing::on_hit(const base::EndpointId& id, std::uint16_t port, const 
         it = kept_.erase(it);
     }
     kept_[port] = {id, remote, std::nullopt};
-    end(GuessState::hit, port);
 }
 
 std::optional<Route> PortGuessing::kept_way(const base::EndpointId& id) const {
@@ -250,7 +269,22 @@ std::optional<std::uint16_t> PortGuessing::lend_port(base::TimePoint now) {
     const std::uint16_t port = draw(1, kSidePortMin).front();
     ++counters_.ports_lent;
     side_ports_.insert(port);
-    lent_[port] = now + config_.lent_for;
+    lent_[port] = {now + config_.lent_for, std::nullopt};
+    return port;
+}
+
+std::optional<std::uint16_t> PortGuessing::fresh_port(const base::EndpointId& id) const {
+    const auto lent = std::ranges::find_if(lent_, [&](const auto& entry) { return entry.second.fresh_for == id; });
+    return lent == lent_.end() ? std::nullopt : std::optional(lent->first);
+}
+
+std::optional<std::uint16_t> PortGuessing::open_fresh_port(const base::EndpointId& id, base::TimePoint now) {
+    if (const auto former = fresh_port(id)) {
+        lent_.erase(*former);
+        side_ports_.erase(*former);
+    }
+    const auto port = kept_.size() < config_.kept_max ? lend_port(now) : std::nullopt;
+    if (port) lent_[*port].fresh_for = id;
     return port;
 }
 
@@ -266,7 +300,7 @@ void PortGuessing::on_deadline(base::TimePoint now, GuessEffects& out) {
         out.emplace_back(FindWitness{id});
     }
     for (auto it = lent_.begin(); it != lent_.end();) {
-        if (it->second > now) {
+        if (it->second.until > now) {
             ++it;
             continue;
         }
@@ -289,8 +323,8 @@ std::optional<base::TimePoint> PortGuessing::next_deadline() const {
     if (running_) due = std::min(running_->next_at, running_->ends_at);
     for (const auto& [id, peer] : peers_)
         due = base::earliest(due, peer.prepare_at);
-    for (const auto& [port, until] : lent_)
-        due = base::earliest(due, until);
+    for (const auto& [port, lent] : lent_)
+        due = base::earliest(due, lent.until);
     for (const auto& [port, way] : kept_)
         due = base::earliest(due, way.close_at);
     return due;

@@ -16,15 +16,21 @@
 //  2. Where the peer is says a witness: a member that this node chose itself (Node::locate), and that is connected with
 //     the peer directly. The peer's own word would let it aim a thousand datagrams at a third party. If witnesses
 //     disagree, nothing is sent.
-//  3. Bounds: questions of 56 bytes, `batch` of them each `tick`, so 400 a second, which is 34 kB/s with headers; one
-//     peer at a time, and hourly_max an hour. A peer is tried again after missed_wait, or after hit_wait if it was hit,
-//     which proves that nobody else was asked; and at once if it, or this node, is in another network. Who comes
+//  3. Bounds: questions of 56 bytes, `batch` of them each `tick`, so 400 a second, which is 34 kB/s with headers. After
+//     each `window` of them, the peer has to answer through the relay, so that a slow link is not flooded. One
+//     peer at a time, and hourly_max an hour. A peer is tried again after missed_wait; at once if it was hit, which
+//     proves that nobody else was asked, or if it, or this node, is in another network. Who comes
 //     with many keys can have a peer forgotten, and so tried again, but not more often an hour.
 //  4. The hard side's sockets are side ports, UDP ports beside the one at which the node listens. When the first one is
 //     hit, the others are closed; after attempt_max all are. The one that was hit stays open while it is in use, and
 //     kept_unused longer, as RFC 4787 wants mappings to last: the way may come back, or the peer.
 //  5. Side ports are also lent to peers that want to know how their router maps (wire::Located): a few, for seconds.
 //  6. A node that reaches all its peers directly has no entry here and no deadline.
+//  7. A Linux router without a firewall remembers a datagram that comes before the first one has left, and then gives
+//     that flow another outer port. So between two of them a hole punch fails, and each repetition keeps it so. They
+//     keep the number of a *fresh* port, though. After a punch in vain, the node with the smaller id names a fresh
+//     port. The other one opens its own router from a fresh port, by a datagram that ends at the next router, and names
+//     that port in turn. Then the first one asks there. Fresh ports share the limits of lent ones.
 
 #include <array>
 #include <cstddef>
@@ -53,11 +59,11 @@ struct PortGuessingConfig {
     std::size_t ports_open = 256;
     std::size_t ports_guessed = 1024;
     std::size_t batch = 8;
+    std::size_t window = 64;  // Two thirds of a second at 64 kbit/s.
     base::Duration tick = std::chrono::milliseconds(20);
     base::Duration punch_time = std::chrono::milliseconds(500);  // Some round trips.
     base::Duration attempt_max = std::chrono::seconds(6);        // All guesses take 2.6 s.
     base::Duration missed_wait = std::chrono::hours(2);
-    base::Duration hit_wait = std::chrono::minutes(15);
     std::size_t hourly_max = 12;  // 1 MB, if all miss.
     std::size_t peers_max = 256;  // Of which something is remembered. The one not used for longest makes room.
     base::Duration witness_wait = std::chrono::seconds(5);    // At least, between questions to them for a peer's word.
@@ -85,7 +91,12 @@ struct SidePortClosed {
     std::uint16_t port = 0;
     friend bool operator==(const SidePortClosed&, const SidePortClosed&) = default;
 };
-using GuessEffect = std::variant<SendProbe, FindWitness, OfferGuessing, SidePortClosed>;
+// Ask the peer by the way that is in use; on_answered() follows.
+struct AskPeer {
+    base::EndpointId peer;
+    friend bool operator==(const AskPeer&, const AskPeer&) = default;
+};
+using GuessEffect = std::variant<SendProbe, AskPeer, FindWitness, OfferGuessing, SidePortClosed>;
 using GuessEffects = std::vector<GuessEffect>;
 
 enum class GuessState : std::uint8_t { running, hit, missed, hopeless };  // hopeless: both routers draw random ports.
@@ -127,6 +138,8 @@ public:
     // `question`: one that the peer answers, wherever it comes in (PeerPaths::open_question).
     void begin(const base::EndpointId& peer, NatMapping own, base::Bytes question, base::TimePoint now,
                GuessEffects& out);
+    // The peer has answered a question that was sent at `asked_at`.
+    void on_answered(const base::EndpointId& peer, base::TimePoint asked_at, base::TimePoint now);
     // A direct way is in use.
     void on_direct(const base::EndpointId& peer);
     void on_closed(const base::EndpointId& peer);  // Its last connection.
@@ -144,6 +157,9 @@ public:
     [[nodiscard]] std::optional<Route> kept_way(const base::EndpointId& peer) const;
     // Closes in time what is not in use any more.
     void review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used, base::TimePoint now);
+    // Rule 7: the fresh port for this peer, which stays open for lent_for; and a new one in its place.
+    [[nodiscard]] std::optional<std::uint16_t> fresh_port(const base::EndpointId& peer) const;
+    std::optional<std::uint16_t> open_fresh_port(const base::EndpointId& peer, base::TimePoint now);
     // Rule 5.
     [[nodiscard]] std::optional<std::uint16_t> lend_port(base::TimePoint now);
 
@@ -172,6 +188,7 @@ private:
         std::size_t sent = 0;
         base::TimePoint next_at;
         base::TimePoint ends_at;
+        std::optional<base::TimePoint> asked_at;  // While it waits for an answer.
     };
     struct Kept {
         base::EndpointId peer;
@@ -179,6 +196,12 @@ private:
         std::optional<base::TimePoint> close_at;
     };
 
+    struct Lent {
+        base::TimePoint until;
+        std::optional<base::EndpointId> fresh_for;
+    };
+
+    void keep(const base::EndpointId& peer, std::uint16_t port, const base::SocketAddr& remote, GuessEffects& out);
     Peer* entry_of(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] bool may_begin(const Peer& peer, base::TimePoint now) const;
     [[nodiscard]] bool is_witnessed(const Peer& peer, base::TimePoint now) const;
@@ -194,7 +217,7 @@ private:
     std::deque<base::TimePoint> begun_;  // In the last hour.
     std::set<std::uint16_t> side_ports_;
     std::map<std::uint16_t, Kept> kept_;
-    std::map<std::uint16_t, base::TimePoint> lent_;  // Until when.
+    std::map<std::uint16_t, Lent> lent_;
     PortGuessingCounters counters_;
 };
 

@@ -28,6 +28,8 @@ protected:
         while (guessing_.next_deadline() && *guessing_.next_deadline() <= end) {
             now_ = std::max(now_, *guessing_.next_deadline());
             guessing_.on_deadline(now_, out_);
+            for (const AskPeer& asked : take<AskPeer>())
+                if (peer_answers_) guessing_.on_answered(asked.peer, now_, now_);
         }
         now_ = end;
     }
@@ -51,6 +53,7 @@ protected:
     base::Rng rng_{1};
     PortGuessing guessing_{PortGuessingConfig{}, rng_};
     GuessEffects out_;
+    bool peer_answers_ = true;
     base::TimePoint now_ = base::TimePoint{} + 100s;
 };
 
@@ -79,6 +82,33 @@ TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {  // Rule 1.
     EXPECT_FALSE(guessing_.on_offer(kPeer, wire::OuterPorts::fixed, NatMapping::endpoint_independent, now_));
     EXPECT_TRUE(guessing_.on_offer(kPeer, wire::OuterPorts::fixed, NatMapping::random, now_));
     EXPECT_EQ(guessing_.row(kPeer), std::nullopt);
+}
+
+TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {  // Rule 3.
+    peer_answers_ = false;
+    begin(kPeer, NatMapping::endpoint_independent);
+    pass(1s);
+    EXPECT_EQ(take<SendProbe>().size(), 64U);
+    guessing_.on_answered(kPeer, now_ - 1s, now_);
+    pass(1s);
+    EXPECT_TRUE(take<SendProbe>().empty()) << "that was asked before them";
+    guessing_.on_answered(kPeer, now_ - 1s, now_);
+    pass(1s);
+    EXPECT_EQ(take<SendProbe>().size(), 64U);
+}
+
+TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {  // Rule 7.
+    const auto first = guessing_.open_fresh_port(kPeer, now_);
+    const auto port = guessing_.open_fresh_port(kPeer, now_);
+    ASSERT_TRUE(first && port);
+    EXPECT_EQ(guessing_.side_ports(), std::set{*port}) << "one for each peer";
+    EXPECT_EQ(guessing_.use_of(*port), PortUse::side);
+    const auto other = guessing_.open_fresh_port(guessed_id(3), now_);
+    guessing_.on_hit(kPeer, *other, kSeen, out_);
+    guessing_.on_hit(kPeer, *port, kSeen, out_);
+    pass(1min);
+    EXPECT_EQ(guessing_.side_ports(), std::set{*port});
+    EXPECT_EQ(guessing_.kept_way(kPeer)->local.port, port);
 }
 
 TEST_F(PortGuessingTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/blake3.hpp"
+#include "wire/relay.hpp"
 
 namespace grapevine::paths {
 
@@ -20,6 +21,28 @@ bool is_relayed(const base::SocketAddr& addr) {
 
 std::string text_of(const base::SocketAddr& addr) {
     return is_relayed(addr) ? "a relay" : addr.text();
+}
+
+std::optional<base::SocketAddr> address_of(const wire::RelayUrl& relay) {
+    const wire::RelayPlace place = wire::relay_place(relay);
+    const bool is_v6 = place.host.find(':') != std::string::npos;
+    const std::string host = is_v6 ? '[' + place.host + ']' : place.host;
+    const auto addr = base::SocketAddr::parse(host + ':' + std::to_string(place.port));
+    return addr ? std::optional(*addr) : std::nullopt;
+}
+
+wire::RelayUrl relay_at(const base::SocketAddr& addr) {
+    return *wire::RelayUrl::parse("http://" + addr.text());
+}
+
+std::vector<wire::RelayUrl> one_version_of(std::vector<wire::RelayUrl> relays, base::IpFamily preferred) {
+    const auto family_of = [](const wire::RelayUrl& relay) {
+        const auto at = address_of(relay);
+        return at ? std::optional(at->family) : std::nullopt;
+    };
+    if (relays.size() > 1 && std::ranges::count(relays, std::optional(preferred), family_of) > 0)
+        std::erase_if(relays, [&](const auto& relay) { return family_of(relay).value_or(preferred) != preferred; });
+    return relays;
 }
 
 base::SocketAddr source_behind(const wire::RelayUrl& relay, RelayClient client) {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/socket_addr.hpp"
@@ -33,6 +34,14 @@ struct RelayedPeer {
 [[nodiscard]] bool is_relayed(const base::SocketAddr& addr);
 // For people, where it does not matter which relay it is: "192.0.2.1:4433", or "a relay".
 [[nodiscard]] std::string text_of(const base::SocketAddr& addr);
+
+// Where a relay is whose URL has an IP address; absent: it has a name.
+[[nodiscard]] std::optional<base::SocketAddr> address_of(const wire::RelayUrl& relay);
+// The URL of the relay that a node serves at this address.
+[[nodiscard]] wire::RelayUrl relay_at(const base::SocketAddr& addr);
+// A relay that a node serves has a URL for each IP version, and its clients announce both. One connection with it is
+// enough: so if any of these has an address of the `preferred` version, those of the other version are left out.
+[[nodiscard]] std::vector<wire::RelayUrl> one_version_of(std::vector<wire::RelayUrl> relays, base::IpFamily preferred);
 
 // A relay tells the key of its client, and not its address. So for the limits of base/strangers.hpp each relay is two
 // networks of one host each: members, and all others. This is the address of that host.

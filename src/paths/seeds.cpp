@@ -71,7 +71,7 @@ void SeedDialer::set_connectivity(Connectivity connectivity, base::TimePoint now
 }
 
 void SeedDialer::on_new_address(base::TimePoint now, SeedEffects& out) {
-    if (connectivity_ == Connectivity::isolated) hurry(now, out);
+    hurry(now, out);
 }
 
 void SeedDialer::hurry(base::TimePoint now, SeedEffects& out) {

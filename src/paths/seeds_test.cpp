@@ -85,7 +85,7 @@ TEST(Seeds, AnotherAddressOfThisMachineIsAnotherChance) {
     d.fail(1, at(102s));
     d.out.clear();
     d.dialer.on_new_address(at(102s), d.out);
-    EXPECT_TRUE(d.out.empty()) << "a node with neighbours is in no hurry";
+    EXPECT_EQ(d.out, (SeedEffects{JoinVia{endpoint(1)}})) << "its neighbours may all be behind its own router";
 }
 
 TEST(Seeds, IsolatedBackoffBeginsAtTwoHundredMilliseconds) {

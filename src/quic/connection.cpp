@@ -72,6 +72,11 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         ngtcp2_conn_get_conn_info(conn_, &after);
         const bool has_acknowledged = after.bytes_in_flight < before.bytes_in_flight;
         if (after.bytes_in_flight == 0 || has_acknowledged) acknowledged_at_ = now;
+        if (has_acknowledged && established_) {
+            const base::Duration rtt(static_cast<base::Duration::rep>(after.latest_rtt));
+            flight_limit_.on_acknowledged(before.bytes_in_flight - after.bytes_in_flight, rtt, after.bytes_in_flight,
+                                          now);
+        }
         // A congestion window that shrinks tells of a loss, which is to be repaired at once.
         may_wait = is_plain && after.cwnd >= before.cwnd && (got_data_ || (ack_due_ && has_acknowledged));
         if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
@@ -136,6 +141,7 @@ void Connection::settle_on(const base::SocketAddr& remote) {
     also_.clear();
     if (remote == remote_) return;
     remote_ = remote;
+    flight_limit_ = {};
     ++shared_.counters.path_changes;
     shared_.events.push(PathChanged{ref_, remote_});
 }
@@ -148,6 +154,7 @@ bool Connection::steer(const Steering& steering) {
     remote_ = steering.remote;
     ping_wanted_ = ping_wanted_ || is_elsewhere;  // What the old way lost is found missing at once.
     is_elsewhere_ = is_elsewhere_ || is_elsewhere;
+    if (is_elsewhere) flight_limit_ = {};
     return true;
 }
 
@@ -158,10 +165,20 @@ void Connection::on_unreachable(const base::SocketAddr& remote) {
 
 bool Connection::add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now) {
     if (!is_unanswered_dial() || !dialing_->candidates.add(candidates)) return false;
-    dialing_->started = now;
-    end({CloseCause::unreachable, 0, "another address became known"});
-    ending_->retry_dial = true;
+    restart_dial(now);
     return true;
+}
+
+bool Connection::dial_again(base::TimePoint now) {
+    if (!is_unanswered_dial() || now - dialing_->started < kDialAgainAfter) return false;
+    restart_dial(now);
+    return true;
+}
+
+void Connection::restart_dial(base::TimePoint now) {
+    dialing_->started = now;
+    end({CloseCause::unreachable, 0, "another path became known"});
+    ending_->retry_dial = true;
 }
 
 void Connection::on_stateless_reset() {

@@ -38,6 +38,7 @@
 #include "quic/deadlines.hpp"
 #include "quic/dial.hpp"
 #include "quic/echoes.hpp"
+#include "quic/flight_limit.hpp"
 #include "quic/packet_batch.hpp"
 #include "quic/peer_heap.hpp"
 #include "quic/shared.hpp"
@@ -67,6 +68,11 @@ inline constexpr std::size_t kAckWaitBytesMax = 1200;
 inline constexpr std::size_t kInitialBytesMin = 1200;
 // A client that hears from the server this long after the handshake without having got a ticket expects none.
 inline constexpr base::Duration kTicketWait = base::Duration(std::chrono::seconds(1));
+
+// Until then, the first flight of a dial is repeated quickly anyway.
+inline constexpr base::Duration kDialAgainAfter = base::Duration(std::chrono::seconds(1));
+// Probe timeouts without an acknowledgement of data, as for persistent congestion (RFC 9002 section 7.6.1).
+inline constexpr int kStalledAfter = 3;
 
 // Packets in front of a CONNECTION_CLOSE: one is a probe of the path's MTU at times, and the acknowledgement follows
 // it.
@@ -151,6 +157,8 @@ public:
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
     // True: the dial has ended, to start again with the new ones among them.
     bool add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now);
+    // The same with the candidates that it has, if it has waited for kDialAgainAfter.
+    bool dial_again(base::TimePoint now);
     void try_also(const std::vector<base::SocketAddr>& addresses);
     // False: nothing changes by it.
     bool steer(const Steering& steering);
@@ -232,6 +240,10 @@ private:
     // Whether an acknowledgement is overdue; and what that is judged by, after each write.
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
+    [[nodiscard]] std::uint64_t data_in_flight() const;  // Bytes of streams.
+    [[nodiscard]] bool is_flight_full(base::TimePoint now);
+    void note_stall(base::TimePoint now);
+    void restart_dial(base::TimePoint now);
 
     [[nodiscard]] base::Duration probe_timeout() const;
     void acknowledge(const ReceivedPacket& packet, bool may_wait, base::TimePoint now);
@@ -280,7 +292,8 @@ private:
 
     // Writing.
     bool write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also);
-    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, Destination& destination);
+    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
+                              Destination& destination);
     ngtcp2_ssize write_datagram(std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,
                                 ngtcp2_pkt_info* info);
     ngtcp2_ssize write_stream_frame(Stream* stream, std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,
@@ -352,7 +365,12 @@ private:
     base::TimePoint acknowledged_at_;          // Or nothing waited for that.
     std::optional<base::TimePoint> quiet_at_;  // When the peer was first said to be so.
     std::optional<base::TimePoint> stuck_since_;
-    std::optional<base::TimePoint> waiting_since_;  // For an acknowledgement.
+    std::optional<base::TimePoint> waiting_since_;         // For an acknowledgement.
+    std::optional<base::TimePoint> unacknowledged_since_;  // Data is in flight, and none was acknowledged since.
+    std::uint8_t stalls_ = 0;                              // In a row.
+    bool is_narrow_ = false;       // Large packets seem to be lost, and nobody steers: only the smallest are sent.
+    bool has_progressed_ = false;  // Data was acknowledged since the last write.
+    FlightLimit flight_limit_;
     std::optional<ExportedSecret> secret_;
     std::optional<Steering> steering_;
     std::vector<base::SocketAddr> also_;  // Tried besides remote_.

@@ -137,6 +137,7 @@ void Connection::on_acknowledged(StreamRef ref, std::size_t bytes) {
     Stream* stream = streams_.find(ref);
     if (stream == nullptr) return;
     stream->out.acknowledged(bytes);
+    has_progressed_ = true;
     const std::size_t limit = shared_.config.limits.send_buffer_bytes;
     if (stream->want_writable && stream->writable && stream->out.size() <= limit / 2) {
         stream->want_writable = false;

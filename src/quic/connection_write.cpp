@@ -102,7 +102,37 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     pacing_ = more;
     if (more || ping) expiry_ = ngtcp2_conn_get_expiry(conn_);
     end_if_stuck(now);
-    if (established_ && !ending_) note_in_flight(now);
+    if (!established_ || ending_) return;
+    note_in_flight(now);
+    note_stall(now);
+}
+
+std::uint64_t Connection::data_in_flight() const {
+    std::uint64_t bytes = 0;
+    for (const auto& [ref, stream] : streams_.all())
+        bytes += stream.out.size() - stream.out.unsent_bytes();
+    return bytes;
+}
+
+// ngtcp2's count is the cheaper one, but may include lost probes for ever (end_if_stuck).
+bool Connection::is_flight_full(base::TimePoint now) {
+    const std::uint64_t limit = flight_limit_.bytes(now);
+    if (!established_ || bytes_in_flight() < limit || data_in_flight() < limit) return false;
+    flight_limit_.on_reached();
+    return true;
+}
+
+// Black hole detection (RFC 8899 section 4.3), which ngtcp2 lacks. Whoever steers measures the path anew on PeerQuiet.
+void Connection::note_stall(base::TimePoint now) {
+    const bool has_progressed = std::exchange(has_progressed_, false);
+    if (has_progressed) stalls_ = 0;
+    if (bytes_in_flight() == 0 || data_in_flight() == 0) return unacknowledged_since_.reset();
+    if (has_progressed || !unacknowledged_since_) unacknowledged_since_ = now;
+    const bool is_heard = last_received_ > *unacknowledged_since_;
+    if (!is_heard || now - *unacknowledged_since_ < kStalledAfter * probe_timeout()) return;
+    unacknowledged_since_ = now;
+    is_narrow_ = is_narrow_ || ++stalls_ > 1;
+    shared_.events.push(PeerQuiet{ref_});
 }
 
 std::uint64_t Connection::bytes_in_flight() const {
@@ -164,8 +194,9 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
     Destination to;
     while (written < quantum) {
         std::span<std::uint8_t> room = batch.room();
-        if (steering_) room = room.first(std::min(room.size(), steering_->packet_max));
-        const ngtcp2_ssize bytes = write_packet(room, ts, to);
+        if (steering_ || is_narrow_)
+            room = room.first(std::min(room.size(), steering_ ? steering_->packet_max : kInitialBytesMin));
+        const ngtcp2_ssize bytes = write_packet(room, ts, now, to);
         if (bytes < 0) {
             fail(static_cast<int>(bytes), now);
             return false;
@@ -183,17 +214,19 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
 }
 
 // One packet, filled from datagrams first, then from the streams in turn. 0: nothing to send or not allowed now.
-ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, Destination& to) {
+ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
+                                      Destination& to) {
     ngtcp2_path_storage path;
     ngtcp2_path_storage_zero(&path);
     ngtcp2_pkt_info info{};
+    const bool must_wait = early_data_must_wait() || (streams_.any_ready() && is_flight_full(now));
     for (;;) {
         ngtcp2_ssize rv = 0;
         Stream* stream = nullptr;
         if (!datagrams_.empty()) {
             rv = write_datagram(room, ts, &path.path, &info);
         } else {
-            stream = early_data_must_wait() ? nullptr : streams_.next_ready();
+            stream = must_wait ? nullptr : streams_.next_ready();
             rv = write_stream_frame(stream, room, ts, &path.path, &info);
         }
         if (rv == NGTCP2_ERR_WRITE_MORE || (stream != nullptr && skip_stream(*stream, rv))) continue;
@@ -214,7 +247,7 @@ bool Connection::early_data_must_wait() const {
 
 // For what early_data_must_wait() does not foresee: receivers skip what follows the last packet (section 12.2).
 ngtcp2_ssize Connection::fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const {
-    const bool initial = early_offered_ && (room[0] & kTypeMask) == kInitialType;
+    const bool initial = origin_ == Origin::outgoing && (room[0] & kTypeMask) == kInitialType;
     if (initial && bytes < kInitialBytesMin) {
         std::fill(room.begin() + static_cast<std::ptrdiff_t>(bytes), room.begin() + kInitialBytesMin, std::uint8_t{0});
         bytes = kInitialBytesMin;

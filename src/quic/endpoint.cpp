@@ -147,6 +147,10 @@ void Endpoint::add_candidates(const base::EndpointId& peer, const std::vector<ba
     impl_->add_candidates(peer, candidates, now);
 }
 
+void Endpoint::dial_again(base::TimePoint now) {
+    impl_->dial_again(now);
+}
+
 void Endpoint::try_also(ConnectionRef connection, const std::vector<base::SocketAddr>& addresses) {
     if (Connection* found = impl_->touch(connection)) found->try_also(addresses);
 }

@@ -55,6 +55,8 @@ public:
     // More addresses for such dials: if one is new, they start again, under the same ref.
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
+    // A path may have opened: unanswered dials that have waited for long start again, instead of waiting even longer.
+    void dial_again(base::TimePoint now);
 
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
     // A hint from the kernel (ICMP): nobody listens at `remote`. Never closes a connection by itself; fails a dial's

@@ -242,6 +242,12 @@ void Endpoint::Impl::add_candidates(const base::EndpointId& peer, const std::vec
     }
 }
 
+void Endpoint::Impl::dial_again(base::TimePoint now) {
+    now = clamp(now);
+    for (const ConnectionRef ref : connections())
+        if (Connection& connection = *connections_.at(ref); connection.dial_again(now)) settle(connection, now);
+}
+
 // After every input to a connection.
 void Endpoint::Impl::settle(Connection& connection, base::TimePoint now) {
     if (connection.ended()) retire(connection.ref(), now);

@@ -43,6 +43,7 @@ public:
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
     void steer(const base::EndpointId& peer, const Steering& steering);
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
+    void dial_again(base::TimePoint now);
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
 

@@ -59,6 +59,7 @@ struct Transmit {
     Ecn ecn = Ecn::not_ect;
     base::ByteView payload;
     std::size_t segment_bytes = 0;
+    std::uint8_t hop_limit = 0;  // The time to live of IPv4; 0: the kernel's.
 };
 
 enum class Origin : std::uint8_t { outgoing, incoming };
@@ -156,7 +157,8 @@ struct PathChanged {  // The peer's address moved and was validated.
     base::SocketAddr remote;
 };
 // An acknowledgement is overdue by a probe timeout (RFC 9002 section 6.2): a packet was lost, or the path is dead. Said
-// at each timeout until the peer is heard.
+// at each timeout until the peer is heard. Also if the peer is heard, but acknowledges no data: the path may drop
+// large packets only.
 struct PeerQuiet {
     ConnectionRef connection;
 };

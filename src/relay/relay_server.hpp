@@ -31,6 +31,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -43,6 +44,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/result.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
 #include "relay/byte_limit.hpp"
@@ -59,8 +61,9 @@ namespace grapevine::relay {
 struct RelayAccess {
     std::vector<std::string> tokens;    // Brought by the client.
     std::vector<base::EndpointId> ids;  // Sorted.
-    bool ask = false;                   // The owner answers questions() with decide(): for members of closed meshes.
-    [[nodiscard]] bool everyone() const { return tokens.empty() && ids.empty() && !ask; }
+    // For those of a closed mesh; the error is told to the client. May be empty.
+    std::function<base::Status(const base::EndpointId& id, std::string_view token)> judge;
+    [[nodiscard]] bool everyone() const { return tokens.empty() && ids.empty() && !judge; }
 };
 
 struct RelayServerConfig {
@@ -143,18 +146,9 @@ public:
     // Clients whose connection is to be closed now.
     [[nodiscard]] std::vector<RelayClientRef> take_ended() { return std::exchange(ended_, {}); }
 
-    // Rule 6; also while a question about the client is open, and when only its last frames are to be sent.
+    // Rule 6; also when only its last frames are to be sent.
     [[nodiscard]] bool is_paused(RelayClientRef client) const;
     [[nodiscard]] std::vector<RelayClientRef> take_resumed() { return std::exchange(resumed_, {}); }
-
-    struct Question {
-        RelayClientRef client;
-        base::EndpointId id;
-        std::string token;
-    };
-    [[nodiscard]] std::vector<Question> take_questions() { return std::exchange(questions_, {}); }
-    enum class Decision : std::uint8_t { admit, deny };
-    void decide(RelayClientRef client, Decision decision, base::TimePoint now);
 
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -162,7 +156,8 @@ public:
     // Tells all clients to come back, spread over some time, and ends their connections.
     void restart(base::TimePoint now);
     void set_certificate(const ServedCertificateState& state) { certificate_ = state; }
-    void set_access(RelayAccess access) { config_.access = std::move(access); }
+    // Clients that may not use the relay any more are disconnected.
+    void set_access(RelayAccess access);
 
     [[nodiscard]] std::size_t connections() const { return connections_; }
     [[nodiscard]] std::size_t clients() const { return by_id_.size(); }
@@ -199,7 +194,7 @@ private:
     void take_request(Client& client, const HttpHead& head);
     void answer(Client& client, std::string_view text);
     void take_proof(Client& client, base::ByteView frame);
-    void judge(Client& client);
+    [[nodiscard]] base::Status may_use(const Client& client) const;
     void admit(Client& client);
     void deny(Client& client, std::string_view reason);
 
@@ -257,7 +252,6 @@ private:
     std::size_t unfinished_bytes_ = 0;
     std::vector<std::unique_ptr<SendQueue>> spare_queues_;
     std::vector<RelayClientRef> fresh_, waiting_, ended_, resumed_;
-    std::vector<Question> questions_;
     RelayServerCounters counters_;
 };
 

@@ -13,7 +13,6 @@ namespace grapevine::relay {
 enum class RelayServer::Phase : std::uint8_t {
     request,  // The HTTP request is not complete.
     proving,  // The key is not proven.
-    judged,   // The owner is asked whether it may use the relay.
     member,   // Datagrams flow.
     ending,   // Once all is sent, the connection ends.
     ended,    // The owner was told to close it.
@@ -25,7 +24,6 @@ struct RelayServer::Greeting {
     std::size_t bytes = 0;  // After the request.
     wire::RelayVersion version = wire::RelayVersion::v2;
     wire::RelayChallenge challenge;
-    std::string token;
 };
 
 struct RelayServer::Client {
@@ -39,6 +37,7 @@ struct RelayServer::Client {
     bool stuck = false;        // Took none of its queue since the last sweep().
     bool moved = false;        // Took some of its queue since it last counted as alive.
     base::EndpointId id;
+    std::string token;
     WebSocketReader reader{WebSocketReads::clients, kGreetingMax};
     std::unique_ptr<Greeting> greeting;
     std::unique_ptr<SendQueue> queue;        // While something waits.

@@ -77,6 +77,8 @@ void RelayServer::take_request(Client& client, const HttpHead& head) {
     if (path.ends_with("/ping")) return answer(client, http_answer("200 OK", "Access-Control-Allow-Origin: *\r\n", {}));
     if (path.ends_with("/generate_204")) return answer(client, captive_answer(head));
     if (path == "/healthz") return answer(client, health_answer());
+    if (path == "/metrics" && config_.access.judge)  // A closed mesh tells strangers nothing about its traffic.
+        return answer(client, http_answer("403 Forbidden", kPlainText, "see 'grapevine metrics' on this host\n"));
     if (path == "/metrics") return answer(client, http_answer("200 OK", kMetricsType, metrics()));
     if (path == "/robots.txt") return answer(client, http_answer("200 OK", kPlainText, "User-agent: *\nDisallow: /\n"));
     if (path == "/" || path == "/index.html")
@@ -92,7 +94,7 @@ void RelayServer::take_request(Client& client, const HttpHead& head) {
         return answer(client, upgrade.text);
     }
     greeting.version = *upgrade.version;
-    greeting.token = token_of(head);
+    client.token = token_of(head);
     base::release(greeting.head);
     rng_.fill(greeting.challenge.bytes);
     client.phase = Phase::proving;
@@ -115,32 +117,27 @@ void RelayServer::take_proof(Client& client, base::ByteView bytes) {
     if (!proven && greeting.version == wire::RelayVersion::v3) ++counters_.wrong_signatures;
     if (!proven) return deny(client, "the signature does not fit the key, the challenge and the relay's URL");
     client.id = auth->id;
-    judge(client);
+    if (const base::Status allowed = may_use(client); !allowed) return deny(client, allowed.error().message);
+    admit(client);
 }
 
-void RelayServer::judge(Client& client) {
+base::Status RelayServer::may_use(const Client& client) const {
     const RelayAccess& access = config_.access;
-    const std::string& token = client.greeting->token;
     const bool known = access.everyone() || std::binary_search(access.ids.begin(), access.ids.end(), client.id) ||
                        std::any_of(access.tokens.begin(), access.tokens.end(),
-                                   [&](const std::string& one) { return same_secret(one, token); });
-    if (known) return admit(client);
-    if (!access.ask) return deny(client, "this key may not use the relay, and no valid token came with it");
-    client.phase = Phase::judged;
-    client.paused = true;
-    questions_.push_back({client.ref, client.id, token});
+                                   [&](const std::string& one) { return same_secret(one, client.token); });
+    if (known) return {};
+    if (access.judge) return access.judge(client.id, client.token);
+    return base::fail(base::ErrorCode::denied, "this key may not use the relay, and no valid token came with it");
 }
 
-void RelayServer::decide(RelayClientRef ref, Decision decision, base::TimePoint now) {
-    now_ = now;
-    Client* const client = find(ref);
-    if (client == nullptr || client->phase != Phase::judged) return;
-    client->paused = false;
-    resumed_.push_back(ref);
-    if (decision == Decision::admit)
-        admit(*client);
-    else
-        deny(*client, "this key may not use the relay");
+void RelayServer::set_access(RelayAccess access) {
+    config_.access = std::move(access);
+    for (const auto& client : slots_) {
+        if (client == nullptr || client->phase != Phase::member || may_use(*client)) continue;
+        ++counters_.denied;
+        end_now(*client);
+    }
 }
 
 void RelayServer::deny(Client& client, std::string_view reason) {

@@ -353,18 +353,24 @@ TEST(RelayServerTest, AccessIsForTokensIdsAndWhomTheOwnerAdmits) {
     RelayClientConfig client;
     client.token = "secret";
     EXPECT_TRUE(relay.connect(2, client).accepted);
-    config.access.ask = true;
-    MemoryRelay asking(config);
-    for (const auto decision : {RelayServer::Decision::admit, RelayServer::Decision::deny}) {
-        auto& peer = asking.connect(3);
-        const auto questions = asking.server.take_questions();
-        ASSERT_EQ(questions.size(), 1U);
-        EXPECT_EQ(questions[0].id, peer.key.id());
-        asking.server.decide(questions[0].client, decision, asking.now);
-        asking.pump();
-        EXPECT_EQ(peer.accepted, decision == RelayServer::Decision::admit);
-        EXPECT_EQ(peer.open, peer.accepted);
-    }
+    config.access.judge = [](const base::EndpointId& id, std::string_view) {
+        return id == test_key(3).id() ? base::Status{} : base::invalid("not admitted");
+    };
+    MemoryRelay judging(config);
+    EXPECT_TRUE(judging.connect(3).accepted);
+    EXPECT_EQ(judging.connect(4).failure, "denies access: not admitted");
+}
+
+TEST(RelayServerTest, WhoMayNotUseItAnyMoreIsDisconnected) {
+    MemoryRelay relay;
+    auto& stays = relay.connect(1);
+    auto& goes = relay.connect(2);
+    RelayAccess access;
+    access.ids = {test_key(1).id()};
+    relay.server.set_access(access);
+    relay.pump();
+    EXPECT_TRUE(stays.open);
+    EXPECT_FALSE(goes.open);
 }
 
 TEST(RelayServerTest, ARestartIsAnnounced) {

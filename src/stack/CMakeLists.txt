@@ -1,1 +1,1 @@
-grapevine_layer(stack DEPENDS node quic)
+grapevine_layer(stack DEPENDS node quic SHARDS 2)

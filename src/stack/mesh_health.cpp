@@ -22,7 +22,8 @@ constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{
 
 // It may have moved, or be reached through a relay that it did not know when the ticket was made.
 constexpr const char* kNewTicket =
-    "; if it runs, a new ticket may lead there: 'grapevine status' on its host prints the present one";
+    "; if it runs, a firewall may drop UDP on the way, or a new ticket may lead there: 'grapevine status' on its host "
+    "prints the present one";
 
 std::string place_of(const SeedRow& seed) {
     if (seed.addrs.empty()) return "an unknown address";
@@ -36,7 +37,10 @@ std::string trouble_of(const SeedRow& seed) {
     const std::string who = "seed " + seed.id.short_hex();
     switch (seed.state) {
         case SeedState::live: return who + " is in the mesh";
-        case SeedState::silent: return who + " does not answer at " + place_of(seed);
+        case SeedState::silent: {
+            const std::string cause = cause_of(seed.obstacle);
+            return who + " does not answer at " + place_of(seed) + (cause.empty() ? "" : " (" + cause + ")");
+        }
         case SeedState::wrong_key: return "a node with another key than " + who + " answers at " + place_of(seed);
         case SeedState::refused: break;
     }
@@ -75,6 +79,8 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     judge_relay(stack, board, now);
     judge_strangers(stack, board, now);
     judge_reach(stack, board, now);
+    judge_fabric(stack, board, now);
+    reach_.check(stack, board, now);
     if (stack.has_neighbor()) {
         footing_ = Footing::joined;
         had_neighbor_ = true;
@@ -102,6 +108,21 @@ void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimeP
                     " members are cut off: they have died or hang, or the network to them is broken; 'grapevine ls' "
                     "names them",
                 now);
+}
+
+// Rule 8.
+void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const std::vector<SeedRow> seeds = stack.missed_fabric_seeds(now);
+    const auto is_recent = [&](const SeedRow& seed) { return now - *seed.missed_since < kAloneGrace; };
+    if (seeds.empty() || std::ranges::any_of(seeds, is_recent)) {
+        board.clear(HealthCode::fabric_cut_off);
+        return;
+    }
+    const bool is_silent = std::ranges::count(seeds, SeedState::silent, &SeedRow::state) > 0;
+    board.raise(HealthCode::fabric_cut_off, {},
+                "this gateway reaches no other mesh, and it goes on trying: " + troubles_of(seeds) +
+                    (is_silent ? kNewTicket : ""),
+                *seeds.front().missed_since);
 }
 
 void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {

@@ -19,6 +19,8 @@
 //     such a window has passed with fewer.
 //  7. A neighbour is no mesh: if no chain of neighbours leads to most members, this node is probably on the small side
 //     of a partition. That is an issue until they are back, or have left the directory.
+//  8. A gateway that has reached no other mesh for kAloneGrace, although it has seeds for that, says what is wrong
+//     with them.
 
 #include <cstdint>
 #include <optional>
@@ -26,6 +28,7 @@
 #include <string_view>
 
 #include "base/time.hpp"
+#include "stack/reach_health.hpp"
 #include "stack/stack.hpp"
 #include "telemetry/health.hpp"
 
@@ -57,11 +60,13 @@ private:
     bool judge_twin(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_relay(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_reach(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    static void judge_fabric(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_strangers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_alone(const std::vector<SeedRow>& seeds, const Stack& stack, telemetry::HealthBoard& board,
                      base::TimePoint now);
     void judge_seeds(const std::vector<SeedRow>& seeds, telemetry::HealthBoard& board, base::TimePoint now) const;
 
+    ReachHealth reach_;
     Footing footing_ = Footing::joining;
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;

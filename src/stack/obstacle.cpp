@@ -4,6 +4,9 @@
 #include <array>
 #include <cstddef>
 
+#include "paths/relay_addrs.hpp"
+#include "stack/peer_history.hpp"
+
 namespace grapevine::stack {
 
 namespace {
@@ -29,6 +32,7 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "one of the routers shows each peer another random port, which is being guessed";
         case ObstacleKind::not_guessed:
             return "one of the routers shows each peer another random port, which could not be guessed";
+        case ObstacleKind::narrow: return "the direct way drops packets of 1,200 bytes, which QUIC needs";
         default: return no_answer_from(obstacle.tried);
     }
 }
@@ -36,19 +40,54 @@ std::string why_relayed(const Obstacle& obstacle) {
 }  // namespace
 
 std::string_view name(ObstacleKind kind) {
-    static constexpr std::array<std::string_view, 9> kNames{
-        "none", "no_relay", "silent", "no_udp", "other_program", "random_ports", "guessing", "not_guessed", "closed"};
+    static constexpr std::array<std::string_view, 15> kNames{
+        "none",   "no_relay", "silent",   "no_udp",       "other_program", "random_ports",  "guessing",  "not_guessed",
+        "closed", "narrow",   "filtered", "relay_silent", "other_version", "other_network", "too_narrow"};
     const auto index = static_cast<std::size_t>(kind);
     return index < kNames.size() ? kNames[index] : "unknown";
 }
 
+ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const History* history,
+                         const paths::OwnAddresses& own) {
+    if (history != nullptr && std::ranges::any_of(history->tried, [](const auto& tried) { return tried.knocks > 0; }))
+        return ObstacleKind::too_narrow;
+    bool has_version = false;
+    for (const paths::Candidate& candidate : addrs) {
+        const auto* relay = std::get_if<wire::RelayUrl>(&candidate.addr);
+        const auto addr = relay != nullptr ? paths::address_of(*relay) : std::get<base::SocketAddr>(candidate.addr);
+        if (!addr || addr->is_loopback()) return ObstacleKind::silent;
+        if (!own.has(addr->family)) continue;
+        has_version = true;
+        if (own.judge(*addr) != paths::Likelihood::other_private) return ObstacleKind::silent;
+    }
+    if (addrs.empty() || own.machine().empty()) return ObstacleKind::silent;
+    return has_version ? ObstacleKind::other_network : ObstacleKind::other_version;
+}
+
+std::string cause_of(ObstacleKind kind) {
+    const std::string advice = ": " + std::string(kServeRelay);
+    switch (kind) {
+        case ObstacleKind::no_relay: return "both nodes are behind NATs or firewalls, and no relay is known" + advice;
+        case ObstacleKind::filtered:
+            return "if it runs, a NAT or a firewall drops UDP on the way, and it has no relay" + advice;
+        case ObstacleKind::relay_silent:
+            return "if it runs, a NAT or a firewall drops UDP on the way, and its relay is down or out of reach";
+        case ObstacleKind::other_version: return "it has no address of an IP version that this machine has";
+        case ObstacleKind::other_network:
+            return "it has only private addresses: if it runs, a NAT or a firewall may be in between";
+        case ObstacleKind::too_narrow:
+            return "it answers small datagrams only, so the path seems to drop packets of 1,200 bytes, which QUIC "
+                   "needs";
+        default: return {};
+    }
+}
+
 std::string text_of(const Obstacle& obstacle) {
+    if (const std::string cause = cause_of(obstacle.kind); !cause.empty())
+        return obstacle.tried.empty() ? cause : cause + "; " + no_answer_from(obstacle.tried);
     switch (obstacle.kind) {
         case ObstacleKind::none: return {};
         case ObstacleKind::silent: return no_answer_from(obstacle.tried);
-        case ObstacleKind::no_relay:
-            return "both nodes are behind NATs or firewalls, and no relay is known: " + std::string(kServeRelay) +
-                   "; " + no_answer_from(obstacle.tried);
         default: return "only a relay leads there: " + why_relayed(obstacle);
     }
 }

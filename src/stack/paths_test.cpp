@@ -327,9 +327,9 @@ TEST_F(PathsTest, TheRelayOfMostMembersIsKnownAmongMany) {
         cluster_.use_relay(by_id[i], "https://relay" + std::to_string(i) + ".example/");
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged(by_id); }, 20s));
     cluster_.run_for(5s);
-    const auto known = cluster_.stack(gateway_).node().known_relays();
+    const auto known = cluster_.stack(gateway_).node().known_relays().relays;
     EXPECT_EQ(known.size(), node::kKnownRelaysMax);
-    EXPECT_NE(std::find(known.begin(), known.end(), wire::RelayUrl{kRelay}), known.end());
+    EXPECT_EQ(std::ranges::count(known, wire::RelayUrl{kRelay}, &node::KnownRelay::url), 1);
 }
 
 // The kernel joins datagrams of one length and a shorter one after them (UDP_GRO).
@@ -341,7 +341,7 @@ TEST_F(PathsTest, AProbeAtTheEndOfATrainOfPacketsIsRead) {
         return std::uint64_t{0};
     };
     base::Bytes batch(2 * 1200, 0x40);
-    const base::Bytes probe = wire::encode(wire::PathProbe{}, wire::ProbeKey{});
+    const base::Bytes probe = wire::encode(wire::PathProbe{}, wire::ProbeKey{{}, {{1}}});
     batch.insert(batch.end(), probe.begin(), probe.end());
     cluster_.stack(a_).on_datagram({{}, cluster_.member(b_).addr, quic::Ecn::not_ect, batch, 1200}, cluster_.now());
     EXPECT_EQ(dropped(), 1U);

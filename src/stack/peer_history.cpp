@@ -263,6 +263,7 @@ void PeerHistory::settle(const Watched& dial, AddressFate answered, AddressFate 
             one.fate = answered;
         else if (one.fate == AddressFate::trying)
             one.fate = others;
+        one.knocks = winner != nullptr || one.knocks == 0 ? 0 : one.knocks - 1;
         one.settled = one.fate;
         one.settled_at = now;
     }
@@ -307,9 +308,21 @@ void PeerHistory::path_changed(const paths::PathChanged& changed, const std::str
     std::string text = "now by " + way + ", before by " + paths::text_of(changed.from);
     if (lost)
         text += ", which was silent for " + text_of(changed.silence);
+    else if (changed.cause == paths::PathCause::narrow)
+        text += ", which drops large packets";
     else if (!paths::is_relayed(changed.from))
         text += ", which was slower";
     tell(story_of(changed.peer), HistoryKind::path_changed, std::move(text), {}, now);
+}
+
+void PeerHistory::on_knock_answered(const base::SocketAddr& remote) {
+    for (const auto& [connection, watched] : watched_)
+        if (is_dial(watched.seen) && std::ranges::count(watched.addrs, remote) > 0)
+            tried(story_of(watched.seen.peer), remote).knocks = 2;
+}
+
+void PeerHistory::dials_in_vain(const base::EndpointId& peer, base::TimePoint now) {
+    tell(story_of(peer), HistoryKind::dial_failed, "it dials this node, and has had no answer so far", {}, now);
 }
 
 void PeerHistory::on_unreachable(const base::SocketAddr& remote) {
@@ -323,7 +336,9 @@ void PeerHistory::on_unreachable(const base::SocketAddr& remote) {
 std::vector<base::EndpointId> PeerHistory::called(std::string_view name) const {
     std::vector<base::EndpointId> out;
     for (const auto& [id, entry] : peers_.all())
-        if (entry.first.name == name) out.push_back(id);
+        if (entry.first.name == name || entry.first.name_elsewhere == name ||
+            entry.first.name_elsewhere.starts_with(std::string(name) + '.'))
+            out.push_back(id);
     return out;
 }
 

@@ -79,6 +79,8 @@ struct TriedAddress {
     // Of the last dial that has ended: a new one hides in `fate` what became of the one before. trying: none has.
     AddressFate settled = AddressFate::trying;
     base::TimePoint settled_at{};
+    // A small datagram was answered there since the last handshake, and during this dial or the one before.
+    std::uint8_t knocks = 0;
 };
 
 // How a member came to be known; absent once it is none.
@@ -89,7 +91,8 @@ struct KnownSince {
 };
 
 struct History {
-    std::string name;  // As the peer was called last; empty: never.
+    std::string name;              // As the peer was called last; empty: never.
+    std::string name_elsewhere{};  // The same of a node of another mesh that was dialled.
     std::optional<KnownSince> known;
     std::vector<HistoryEvent> events;
     std::vector<TriedAddress> tried;  // Oldest first.
@@ -134,12 +137,18 @@ public:
     void on_closed(const quic::Closed& event, base::TimePoint now);
     // `way`: the new one, for people.
     void path_changed(const paths::PathChanged& changed, const std::string& way, base::TimePoint now);
+    void on_knock_answered(const base::SocketAddr& remote);
+    void found_elsewhere(const base::EndpointId& peer, std::string name) {
+        story_of(peer).name_elsewhere = std::move(name);
+    }
+    // A neighbour says that the peer's dial to this node is not answered.
+    void dials_in_vain(const base::EndpointId& peer, base::TimePoint now);
     // The kernel says that nobody listens there.
     void on_unreachable(const base::SocketAddr& remote);
 
     [[nodiscard]] const History* of(const base::EndpointId& peer) const { return peers_.find(peer); }
     [[nodiscard]] const History* of(const std::string& name) const { return names_.find(name); }
-    // Peers that were called so.
+    // Peers that were called so; of other meshes also those of this type ("mesh2.broker").
     [[nodiscard]] std::vector<base::EndpointId> called(std::string_view name) const;
     // Of the former members of a type ("mesh1.broker") the one that went last.
     [[nodiscard]] std::optional<base::EndpointId> last_gone_of(std::string_view type) const;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
+#include "stack/relay_plan.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -89,9 +90,14 @@ TEST_F(ReachTest, ARelayIsReachedByTheAddressThatThisMachineCanReach) {
     const std::string by_v4 = "http://" + v4.text() + '/', by_v6 = "http://" + v6.text() + '/';
     cluster_.stack(gateway).set_addrs({v4, v6}, cluster_.now());
     cluster_.use_relays(gateway, {by_v4, by_v6});
-    cluster_.use_relay(modern, by_v6);
+    RelayPlan plan(cluster_.stack(modern), {}, cluster_.now());
     cluster_.stack(modern).set_local_addrs({base::SocketAddr::v6({0x20, 0x01, 0x0d, 0xb8, 1}, 4000)}, cluster_.now());
     ASSERT_TRUE(is_whole());
+    cluster_.run_for(5s);
+    plan.refresh(cluster_.now());
+    EXPECT_EQ(plan.candidate_links(), std::vector{wire::RelayUrl{by_v6}});
+    plan.on_reached_at(plan.candidate_links(), cluster_.now());
+    cluster_.settle(modern);
     cluster_.run_for(3s);
     const auto ways = [&](std::size_t from, std::size_t to) {
         const node::Node& node = cluster_.stack(from).node();
@@ -101,8 +107,7 @@ TEST_F(ReachTest, ARelayIsReachedByTheAddressThatThisMachineCanReach) {
         return texts;
     };
     EXPECT_EQ(ways(old, modern), std::vector{"relay " + by_v4});
-    EXPECT_EQ(cluster_.stack(old).node().known_relays(), std::vector{wire::RelayUrl{by_v4}});
-    EXPECT_EQ(cluster_.stack(modern).node().known_relays(), std::vector{wire::RelayUrl{by_v6}});
+    EXPECT_EQ(ways(modern, gateway), std::vector{"relay " + by_v6});
 }
 
 TEST_F(ReachTest, WhatPeersSawInAnotherNetworkDoesNotCountAnyMore) {

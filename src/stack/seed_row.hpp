@@ -11,6 +11,7 @@
 #include "base/ids.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
+#include "stack/obstacle.hpp"
 
 namespace grapevine::stack {
 
@@ -28,6 +29,7 @@ struct SeedRow {
     SeedState state = SeedState::silent;
     std::optional<base::TimePoint> missed_since;  // It was named, or lost; absent: it is live.
     std::string refusal{};                        // Why it refuses this node, if it said so.
+    ObstacleKind obstacle = ObstacleKind::none;   // Why it is silent.
 };
 
 }  // namespace grapevine::stack

@@ -240,7 +240,7 @@ bool Stack::has_neighbor() const {
 }
 
 std::vector<SeedRow> Stack::seeds(base::TimePoint now) const {
-    return impl_->seeds(now);
+    return impl_->rows_of(impl_->node_.seeds(), now);
 }
 
 std::optional<directory::Twin> Stack::twin(base::TimePoint now) const {

@@ -20,6 +20,7 @@
 #include "directory/twin.hpp"
 #include "node/node.hpp"
 #include "quic/quic_types.hpp"
+#include "stack/failing_names.hpp"
 #include "stack/seed_row.hpp"
 #include "stack/stack_types.hpp"
 #include "stack/why.hpp"
@@ -42,8 +43,10 @@ public:
     // Where this node listens on this machine, with loopback if it does there; not said to anybody. Before start(), and
     // whenever it changes: neighbours that were reached over an address that is gone are dialled anew at once.
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
-    // By which relays this node is reached, best first. The first paths::kRelaysDialled are told to others.
+    // By which relays this node is reached, best first. The first node::kRelaysAnnouncedMax are told to others.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
+    // A connection to a relay has come up: whoever did not answer is tried again without further waiting.
+    void on_relay_up(base::TimePoint now);
     // Where a relay may tell this node its public address (QUIC address discovery). It is asked while no peer does.
     void discover_address(std::vector<base::SocketAddr> relay, base::TimePoint now);
     // What comes through a relay has this address as its remote one; and the reverse, for what is sent there (null:
@@ -99,6 +102,10 @@ public:
     [[nodiscard]] std::uint64_t turned_away() const;
     // How this node stands with the seeds of its mesh.
     [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
+    // The same with those of its fabric, while it is a gateway on duty that reaches no other mesh.
+    [[nodiscard]] std::vector<SeedRow> missed_fabric_seeds(base::TimePoint now) const;
+    // To which messages keep failing.
+    [[nodiscard]] std::vector<FailingName> failing(base::TimePoint now) const;
     // Another running node that has this node's key, while it was heard of lately (twin_silence.hpp).
     [[nodiscard]] std::optional<directory::Twin> twin(base::TimePoint now) const;
 

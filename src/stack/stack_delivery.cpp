@@ -31,6 +31,7 @@ void Stack::Impl::report(delivery::Finished& finished) {
     const delivery::MessageSequence message = finished.message;
     const delivery::Ending ending = finished.ending;
     peer_history_.on(finished, now_);
+    failing_.on_finished(finished, now_);
     events_.emplace_back(DeliveryReport(std::move(finished)));
     byte_streams_.on_finished(message, ending, wants_.deliveries);
     local_streams_.on_finished(message, ending, wants_.deliveries);
@@ -171,7 +172,16 @@ void Stack::Impl::write_on() {
 
 tl::expected<delivery::MessageId, delivery::SubmitRefusal> Stack::submit(delivery::Submission submission,
                                                                          base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.submit(std::move(submission), now, out); });
+    std::string followed = impl_->failing_.follows(submission.target.name) ? submission.target.name : std::string();
+    return impl_->drive(now, [&](auto& out) {
+        auto id = impl_->node_.submit(std::move(submission), now, out);
+        if (id && !followed.empty()) impl_->failing_.on_submitted(id->sequence, std::move(followed));
+        return id;
+    });
+}
+
+std::vector<FailingName> Stack::failing(base::TimePoint now) const {
+    return impl_->failing_.failing(now);
 }
 
 tl::expected<delivery::Announcement, delivery::PublishRefusal> Stack::publish(base::Bytes content,

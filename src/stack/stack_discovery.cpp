@@ -2,7 +2,7 @@
 // seen (QUIC address discovery), and they offer each other these addresses (wire/address_offer.hpp).
 //
 // Rules
-//  1. A peer with a direct path tells where it sees this node. The relay is asked only while there is no such peer:
+//  1. A peer outside with a direct path tells this node's address. The relay is asked only while there is no such peer:
 //     when the relay has connected, and whenever a better path to a relayed peer is sought, at most once in kAskGap.
 //  2. Addresses are offered over connections of the application, whenever a better path is sought. The peer answers
 //     with its own, and both probe them within the limits for unverified addresses (paths/peer_paths.hpp, rule 7).
@@ -32,8 +32,9 @@ void Stack::discover_address(std::vector<base::SocketAddr> relay, base::TimePoin
 }
 
 bool Stack::Impl::is_seen_by_peer() const {
-    return std::ranges::any_of(node_.observed().all(),
-                               [this](const auto& seen) { return direct_address(seen.by).has_value(); });
+    return std::ranges::any_of(node_.observed().all(), [this](const auto& seen) {
+        return !paths::is_private(seen.address) && direct_address(seen.by);
+    });
 }
 
 void Stack::Impl::ask_relay() {

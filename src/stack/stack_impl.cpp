@@ -110,6 +110,9 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
         wire::Hello{1, config.mesh->mesh, config.mesh->type, incarnation_.value, {}, {}, {}, config.mesh->release},
         [this](const base::EndpointId& peer) { return ways_to(peer); },
         PeerPolicy{[this](const auto& peer, const auto& hello, node::Caller caller, base::TimePoint now) {
+                       if (caller == node::Caller::us && hello.mesh != config_.mesh->mesh)
+                           peer_history_.found_elsewhere(peer,
+                                                         hello.mesh + '.' + hello.type + '.' + peer.hex().substr(0, 6));
                        return node_.greet(peer, hello, caller, now);
                    },
                    [this](const base::EndpointId& peer) { return node_.ticket_for(peer); }});
@@ -156,7 +159,10 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                        },
                        [&](node::ProbePeer& e) { links_.probe(e.peer, now_); },
                        [&](node::ProbeSession& e) { probe_session(e); },
-                       [&](node::CloseSessions& e) { sessions_->close_sessions(e.peer, now_, sessions); },
+                       [&](node::CloseSessions& e) {
+                           sessions_->close_sessions(e.peer, now_, sessions);
+                           close_unadmitted(e.peer);
+                       },
                        [&](node::BeginExchange& e) { sessions_->begin(std::move(e), now_, sessions); },
                        [&](node::SendFrame& e) { sessions_->send(e, now_, sessions); },
                        [&](node::EndExchange& e) { sessions_->end(e, now_, sessions); },
@@ -364,6 +370,7 @@ void Stack::Impl::on_connected(const quic::Connected& event) {
     if (event.alpn == wire::kGossipAlpn) return links_.on_connected(event, now_, wants_.links);
     if (event.alpn == wire::kMeshAlpn && sessions_) return sessions_->on_connected(event, now_, wants_.sessions);
     if (!app_.contains(event.connection)) {
+        if (!node_.admits_to_protocol(event.peer, event.alpn)) return refuse_protocol(event);
         if (app_.size() >= kAppConnectionsMax) {
             ++app_dropped_;
             return endpoint_.close(event.connection, 0, "too many connections", now_);
@@ -460,26 +467,6 @@ std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
     deadline = base::earliest(deadline, leak_limits_.next_deadline());
     if (!work_.empty()) deadline = base::earliest(deadline, std::optional(now_ + node::kWorkPause));
     return base::earliest(deadline, leave_deadline());
-}
-
-std::vector<NeighborRow> Stack::Impl::neighbors(base::TimePoint now) const {
-    std::vector<NeighborRow> rows;
-    for (const auto& peer : node_.mesh_neighbors()) {
-        NeighborRow row;
-        row.id = peer;
-        row.name = node_.name_of(peer);
-        row.eager = node_.is_eager(peer);
-        const auto connection = links_.current(peer);
-        if (const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt) {
-            row.remote = stats->remote;
-            row.way = node_.relay_addrs().text(stats->remote);
-            row.rtt = stats->smoothed_rtt;
-            row.origin = stats->origin;
-            row.silence = now - links_.last_heard(peer).value_or(now);
-        }
-        rows.push_back(std::move(row));
-    }
-    return rows;
 }
 
 }  // namespace grapevine::stack

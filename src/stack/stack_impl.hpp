@@ -84,7 +84,8 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
     void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     // stack_seeds.cpp
-    [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
+    [[nodiscard]] std::vector<SeedRow> rows_of(const std::vector<paths::SeedStanding>& seeds,
+                                               base::TimePoint now) const;
     // stack_paths.cpp
     void on_probes(const quic::ReceivedDatagram& datagram, base::TimePoint now);
     void note_seen(const base::EndpointId& by, const base::SocketAddr& address,
@@ -126,6 +127,7 @@ public:
         base::TimePoint help_at;   // When others are asked for help, unless it was answered.
         base::Duration wait;       // Until they are asked again.
         bool was_put_off = false;  // Because the mesh is slow.
+        bool was_helped = false;
     };
     std::map<base::EndpointId, Dial> unanswered_;
     GossipLinks links_;
@@ -136,6 +138,7 @@ public:
     PayloadStreams payload_streams_;
     std::set<ByteStreamRef> own_streams_;  // Of the node itself, open.
     PeerHistory peer_history_;
+    FailingNames failing_;
     std::map<quic::ConnectionRef, telemetry::Life> app_;
     std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
     std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
@@ -177,6 +180,10 @@ private:
     bool on_path_event(const quic::Event& event);
     [[nodiscard]] base::Duration introduce_after(const base::EndpointId& peer) const;
     void help_unanswered();
+    void try_harder(const base::EndpointId& peer);
+    void seek_paths(const paths::SeekPaths& seek);
+    [[nodiscard]] std::optional<base::SocketAddr> open_fresh_port(const base::EndpointId& peer);
+    void on_fresh_port(const base::EndpointId& peer, const base::SocketAddr& theirs);
     void let_in(const node::OpenNats& waiting);
     void send_probe(paths::SendProbe probe);
     void on_probe(const paths::Route& from, base::ByteView probe);
@@ -229,6 +236,8 @@ private:
     // stack_strangers.cpp
     [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const;
     void limit_held_bytes();
+    void refuse_protocol(const quic::Connected& event);
+    void close_unadmitted(const std::optional<base::EndpointId>& peer);  // Absent: of all peers.
     void on_event(quic::Event& event);
     void on_connected(const quic::Connected& event);
     void on_closed(const quic::Closed& event);
@@ -241,6 +250,7 @@ private:
     void tell_of(Why& why, const base::EndpointId& id, base::TimePoint now) const;
     void tell_of_ways(Why& why, const base::EndpointId& id, base::TimePoint now) const;
     [[nodiscard]] Obstacle obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const;
+    [[nodiscard]] Obstacle obstacle_to_dials(const Why& why, base::TimePoint now) const;
     [[nodiscard]] bool knows_relay() const;
 };
 

@@ -2,6 +2,7 @@
 // them steers QUIC's connections.
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/overloaded.hpp"
 #include "paths/relay_addrs.hpp"
@@ -14,6 +15,7 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kProbesWaitingMax = 4096;
+constexpr std::size_t kKnocksMax = 3;                                   // Addresses of one dial.
 constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
 
 }  // namespace
@@ -55,14 +57,8 @@ void Stack::Impl::carry_out(paths::PathEffects& effects) {
             base::Overloaded{
                 [&](paths::SendProbe& e) { send_probe(std::move(e)); },
                 [&](paths::UsePath& e) { endpoint_.steer(e.peer, {e.route.local, e.route.remote, e.packet_max}); },
-                [&](paths::SeekPaths& e) {
-                    peer_paths_.suggest(e.peer, node_.candidates(e.peer, now_), now_, wants_.paths);
-                    if (!e.arranged) return;
-                    offer_addresses(e.peer);
-                    guessing_.on_outer_ip(node_.observed().outer_ip());
-                    guessing_.on_punch(e.peer, now_);
-                    node_.seek_paths(e.peer, now_, wants_.node);
-                },
+                [&](paths::SeekPaths& e) { seek_paths(e); },
+                [&](paths::KnockAnswered& e) { peer_history_.on_knock_answered(e.remote); },
                 [&](paths::SeenAt& e) {
                     const bool is_view = e.asked == paths::OpenUse::view;
                     note_seen(e.by, e.address, is_view ? paths::Vantage::other_port : paths::Vantage::node_port);
@@ -70,6 +66,41 @@ void Stack::Impl::carry_out(paths::PathEffects& effects) {
                 [&](paths::PathChanged& e) { on_path_changed(e); },
             },
             effect);
+}
+
+void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
+    peer_paths_.suggest(seek.peer, node_.candidates(seek.peer, now_), now_, wants_.paths);
+    if (!seek.arranged) return;
+    offer_addresses(seek.peer);
+    guessing_.on_outer_ip(node_.observed().outer_ip());
+    guessing_.on_punch(seek.peer, now_);
+    const bool offers_fresh = seek.is_repeated && endpoint_.id() < seek.peer;
+    node_.seek_paths(seek.peer, now_, wants_.node, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
+}
+
+// As this node's router will show it, if it keeps the number. What is known of its mapping says nothing here: a Linux
+// router looks like a random one once a punch has made it change the node's port.
+std::optional<base::SocketAddr> Stack::Impl::open_fresh_port(const base::EndpointId& peer) {
+    auto fresh = node_.observed().outer_ip();
+    if (!fresh) return std::nullopt;
+    const auto port = guessing_.open_fresh_port(peer, now_);
+    if (!port) return std::nullopt;
+    fresh->port = *port;
+    return fresh;
+}
+
+// Rule 7 of paths/port_guessing.hpp.
+void Stack::Impl::on_fresh_port(const base::EndpointId& peer, const base::SocketAddr& theirs) {
+    if (theirs.family != base::IpFamily::v4 || !paths::can_be_a_node(theirs) || !peer_paths_.active(peer)) return;
+    paths::Route route{{}, theirs};
+    if (endpoint_.id() < peer) {
+        route.local.port = guessing_.fresh_port(peer).value_or(0);
+        if (route.local.port != 0) peer_paths_.suggest(peer, route, now_, wants_.paths);
+    } else if (const auto fresh = open_fresh_port(peer)) {
+        route.local.port = fresh->port;
+        peer_paths_.open_first_router(route, now_, wants_.paths);
+        node_.seek_paths(peer, now_, wants_.node, fresh);
+    }
 }
 
 void Stack::Impl::note_seen(const base::EndpointId& by, const base::SocketAddr& address, paths::Vantage vantage) {
@@ -103,6 +134,7 @@ void Stack::Impl::carry_out(paths::GuessEffects& effects) {
     for (auto& effect : effects)
         std::visit(base::Overloaded{
                        [&](paths::SendProbe& e) { send_probe(std::move(e)); },
+                       [&](paths::AskPeer& e) { peer_paths_.ask_active(e.peer, now_, wants_.paths); },
                        [&](paths::FindWitness& e) { find_witness(e.peer); },
                        [&](paths::OfferGuessing& e) { node_.seek_paths(e.peer, now_, wants_.node); },
                        [&](paths::SidePortClosed& e) { peer_paths_.on_port_closed(e.peer, e.port); },
@@ -127,7 +159,9 @@ void Stack::Impl::carry(const node::SuggestPaths& suggested) {
     const base::EndpointId& peer = suggested.peer;
     peer_paths_.suggest(peer, suggested.addresses, now_, wants_.paths);
     const paths::NatMapping own = node_.observed().mapping();
-    if (direct_address(peer) || !guessing_.on_offer(peer, suggested.ports, own, now_)) return;
+    if (direct_address(peer)) return;
+    if (suggested.fresh) on_fresh_port(peer, *suggested.fresh);
+    if (!guessing_.on_offer(peer, suggested.ports, own, now_)) return;
     if (auto question = peer_paths_.open_question(peer, paths::OpenUse::way))
         guessing_.begin(peer, own, std::move(*question), now_, wants_.guesses);
 }
@@ -144,6 +178,7 @@ void Stack::Impl::carry(const node::WasLocated& located) {
         if (located.address) guessing_.on_witnessed(located.who, *located.address, own, now_, wants_.guesses);
         return;
     }
+    if (located.address) note_seen(located.by, *located.address);
     auto other = direct_address(located.by);
     if (!other || located.other_port == 0) return;
     const auto question = peer_paths_.open_question(located.by, paths::OpenUse::view);
@@ -172,14 +207,43 @@ void Stack::Impl::help_unanswered() {
         }
         const bool is_dialled = endpoint_.is_dialling(peer);
         const bool is_member = node_.is_member(peer);
+        if (is_dialled && !std::exchange(dial.was_helped, true)) try_harder(peer);
         if (is_dialled && is_member) node_.introduce_to(peer, now_, wants_.node);
         if (is_dialled && !is_member && node_.look_again(peer, now_, wants_.node)) {
-            dial = {now_ + dial.wait, 2 * dial.wait};
+            dial = {now_ + dial.wait, 2 * dial.wait, false, true};
             ++it;
         } else {
             it = unanswered_.erase(it);
         }
     }
+}
+
+// A knock tells whether small datagrams get through. A peer that is known only by an address may wait at one of this
+// node's relays, and a seed may serve one at that address.
+void Stack::Impl::try_harder(const base::EndpointId& peer) {
+    if (node_.lateness(now_)) return;                // Then all dials are slow.
+    peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.
+    std::vector<base::SocketAddr> known = node_.candidates(peer, now_);
+    const bool has_relay = std::ranges::any_of(known, paths::is_relayed);
+    std::erase_if(known, [&](const auto& addr) {
+        return paths::is_relayed(addr) || addr.is_loopback() || trust_in(peer, addr) == quic::Trust::hearsay;
+    });
+    known.resize(std::min(known.size(), kKnocksMax));
+    for (const base::SocketAddr& addr : known)
+        peer_paths_.knock(addr, now_, wants_.paths);
+    if (node_.is_member(peer)) return;
+    for (const fabric::CacheRow& row : node_.cache(now_))
+        if (row.id == peer) return peer_history_.found_elsewhere(peer, row.member);
+    if (has_relay) return;
+    std::vector<wire::RelayUrl> relays;
+    for (const wire::TransportAddr& own : node_.announced())
+        if (const auto* relay = std::get_if<wire::RelayUrl>(&own)) relays.push_back(*relay);
+    if (relays.empty() && node_.is_seed(peer))
+        std::ranges::transform(known, std::back_inserter(relays), paths::relay_at);
+    std::vector<base::SocketAddr> more;
+    for (const wire::RelayUrl& relay : paths::one_version_of(std::move(relays), node_.address_book().family()))
+        if (more.size() < paths::kRelaysDialled) more.push_back(node_.relay_addrs().of({relay, peer}));
+    if (!more.empty()) endpoint_.add_candidates(peer, more, now_);
 }
 
 void Stack::Impl::carry(const node::FoundAgain& found) {
@@ -192,7 +256,9 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     peer_paths_.open_nats(waiting.addresses, now_, wants_.paths);
     const bool lets_in = node_.observed().mapping() == paths::NatMapping::endpoint_independent;
     const bool is_near = peer_paths_.active(waiting.who) || endpoint_.is_dialling(waiting.who);
-    if (!lets_in && !is_near && node_.is_member(waiting.who)) node_.seek_paths(waiting.who, now_, wants_.node);
+    if (is_near || !node_.is_member(waiting.who)) return;
+    peer_history_.dials_in_vain(waiting.who, now_);
+    if (!lets_in) node_.seek_paths(waiting.who, now_, wants_.node);
 }
 
 // Where to dial a peer: by the way that is in use, if it is connected. It may be the only one, and nobody else may know
@@ -217,6 +283,7 @@ quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::Sock
 void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
     const paths::PortUse use = guessing_.use_of(from.local.port);
     const auto peer = peer_paths_.on_datagram(from, probe, now_, wants_.paths, use);
+    if (peer) guessing_.on_answered(*peer, peer_paths_.proven_at(*peer), now_);
     if (peer && use == paths::PortUse::side) guessing_.on_hit(*peer, from.local.port, from.remote, wants_.guesses);
 }
 
@@ -240,11 +307,19 @@ void Stack::Impl::on_probes(const quic::ReceivedDatagram& datagram, base::TimePo
 
 void Stack::Impl::send_probes(const std::function<void(const quic::Transmit&)>& sink) {
     for (const paths::SendProbe& probe : std::exchange(probes_, {}))
-        sink(quic::Transmit{probe.route.local, probe.route.remote, quic::Ecn::not_ect, probe.datagram, 0});
+        sink(quic::Transmit{probe.route.local, probe.route.remote, quic::Ecn::not_ect, probe.datagram, 0,
+                            probe.hop_limit});
 }
 
 void Stack::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {
     impl_->drive(now, [&](auto& out) { impl_->node_.set_relays(std::move(relays), now, out); });
+}
+
+void Stack::on_relay_up(base::TimePoint now) {
+    impl_->drive(now, [&](auto& out) {
+        impl_->endpoint_.dial_again(now);
+        impl_->node_.on_new_address(now, out);
+    });
 }
 
 const std::set<std::uint16_t>& Stack::side_ports() const {

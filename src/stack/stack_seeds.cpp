@@ -41,9 +41,9 @@ std::string_view name(SeedState state) {
     return kNames.at(static_cast<std::size_t>(state));
 }
 
-std::vector<SeedRow> Stack::Impl::seeds(base::TimePoint now) const {
+std::vector<SeedRow> Stack::Impl::rows_of(const std::vector<paths::SeedStanding>& seeds, base::TimePoint now) const {
     std::vector<SeedRow> rows;
-    for (const paths::SeedStanding& standing : node_.seeds()) {
+    for (const paths::SeedStanding& standing : seeds) {
         SeedRow row;
         row.id = standing.addr.id;
         row.addrs = node_.candidates(row.id, now);
@@ -51,9 +51,15 @@ std::vector<SeedRow> Stack::Impl::seeds(base::TimePoint now) const {
         row.state = row.missed_since ? SeedState::silent : SeedState::live;
         const History* history = peer_history_.of(row.id);
         if (row.missed_since && history != nullptr) judge(row, *history);
+        if (row.state == SeedState::silent)
+            row.obstacle = obstacle_of(node_.addresses(row.id, now), history, node_.address_book().own());
         rows.push_back(std::move(row));
     }
     return rows;
+}
+
+std::vector<SeedRow> Stack::missed_fabric_seeds(base::TimePoint now) const {
+    return impl_->rows_of(impl_->node_.missed_fabric_seeds(), now);
 }
 
 void Stack::try_found(const wire::EndpointAddr& peer, base::TimePoint now) {

@@ -1,5 +1,7 @@
-// Limits of base/strangers.hpp that span all parts of a stack.
+// What spans all parts of a stack: limits of base/strangers.hpp, and who may use the application's protocols.
 
+#include "admission/admission_types.hpp"
+#include "base/encoding.hpp"
 #include "base/holdings.hpp"
 #include "paths/relay_addrs.hpp"
 #include "stack/stack_impl.hpp"
@@ -44,6 +46,22 @@ void Stack::Impl::limit_held_bytes() {
         ++dropped_unread_;
         endpoint_.fine(connection, now_);
         endpoint_.close(connection, kCloseViolation, "too much is unread", now_);
+    }
+}
+
+void Stack::Impl::refuse_protocol(const quic::Connected& event) {
+    node_.on_denied(event.peer,
+                    event.peer.short_hex() + " connects to '" + base::printable(event.alpn) + "' and is not admitted",
+                    now_, wants_.node);
+    endpoint_.close(event.connection, kCloseRefused, admission::kDenialText, now_);
+}
+
+void Stack::Impl::close_unadmitted(const std::optional<base::EndpointId>& peer) {
+    for (const auto& [connection, life] : app_) {
+        const auto stats = endpoint_.stats(connection);
+        if (stats && stats->origin == quic::Origin::incoming && (!peer || *peer == stats->peer) &&
+            !node_.admits_to_protocol(stats->peer, stats->alpn))
+            endpoint_.close(connection, kCloseRefused, admission::kDenialText, now_);
     }
 }
 

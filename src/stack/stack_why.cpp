@@ -15,6 +15,7 @@ namespace {
 constexpr std::size_t kDigitsMin = 4;  // Of an id that is cut short.
 // More than any round trip.
 constexpr base::Duration kAnswerMax = std::chrono::seconds(1);
+constexpr base::Duration kQuietMax = std::chrono::seconds(2);  // An idle link is probed more often.
 constexpr base::Duration kTriedLately = std::chrono::minutes(10);
 // Who does not answer may be dead, which the mesh finds out in that time. Much later, nobody cares any more.
 constexpr base::Duration kCutOffAfter = std::chrono::seconds(10);
@@ -127,6 +128,8 @@ void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint 
                : why.cache                                    ? why.cache->member
                : history != nullptr && !history->name.empty() ? history->name
                                                               : id.short_hex();
+    if (why.acquaintance == Acquaintance::met && history != nullptr && !history->name_elsewhere.empty())
+        why.name = history->name_elsewhere;
     const auto neighbors = node_.mesh_neighbors();
     why.is_neighbor = std::find(neighbors.begin(), neighbors.end(), id) != neighbors.end();
     why.is_eager = why.is_neighbor && node_.is_eager(id);
@@ -169,21 +172,45 @@ void Stack::Impl::tell_of_ways(Why& why, const base::EndpointId& id, base::TimeP
 
 bool Stack::Impl::knows_relay() const {
     const auto announced = node_.announced();
-    return !node_.known_relays().empty() || std::any_of(announced.begin(), announced.end(), [](const auto& addr) {
-        return std::holds_alternative<wire::RelayUrl>(addr);
-    });
+    return !node_.known_relays().relays.empty() ||
+           std::any_of(announced.begin(), announced.end(),
+                       [](const auto& addr) { return std::holds_alternative<wire::RelayUrl>(addr); });
+}
+
+Obstacle Stack::Impl::obstacle_to_dials(const Why& why, base::TimePoint now) const {
+    const auto addrs = node_.addresses(*why.id, now);
+    Obstacle out{obstacle_of(addrs, why.history ? &*why.history : nullptr, node_.address_book().own()),
+                 unanswered(why, node_.relay_addrs(), now)};
+    if (out.tried.empty()) return {};
+    const auto is_refused = [](const TriedAddress& tried) { return tried.fate == AddressFate::nobody_listens; };
+    const bool is_elsewhere =
+        !why.history->name_elsewhere.empty() && std::ranges::none_of(why.history->tried, is_refused);
+    const bool is_alive = why.row ? why.row->suspected_by.empty() : is_elsewhere;
+    const bool is_vague = out.kind == ObstacleKind::silent || out.kind == ObstacleKind::other_network;
+    if (!is_alive || !is_vague) return out;
+    if (has_relay(why.addresses))
+        out.kind = ObstacleKind::relay_silent;
+    else if (why.row && node_.observed().is_behind_nat() && !knows_relay())
+        out.kind = ObstacleKind::no_relay;
+    else if (std::ranges::none_of(why.history->tried, is_refused))
+        out.kind = ObstacleKind::filtered;
+    return out;
 }
 
 Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const {
     if (why.acquaintance == Acquaintance::self || why.acquaintance == Acquaintance::gone) return {};
     const auto active = peer_paths_.active(id);
-    if (!active) {
-        Obstacle out{ObstacleKind::silent, unanswered(why, node_.relay_addrs(), now)};
-        const bool is_alive = why.row && why.row->suspected_by.empty();
-        if (is_alive && node_.observed().is_behind_nat() && !has_relay(why.addresses) && !knows_relay())
-            out.kind = ObstacleKind::no_relay;
-        return out.tried.empty() ? Obstacle() : out;
+    if (!active) return obstacle_to_dials(why, now);
+    Obstacle silent{has_relay(why.addresses) ? ObstacleKind::relay_silent : ObstacleKind::filtered, {}};
+    bool is_silent = false;
+    for (const WhyPath& path : why.paths) {
+        if (path.row.is_narrow)
+            return {paths::is_relayed(*active) ? ObstacleKind::narrow : ObstacleKind::too_narrow, {}};
+        if (path.row.asked_at && !path.is_predicted) silent.tried.push_back(path.way);
+        is_silent = is_silent || path.row.is_doubted;
     }
+    const auto is_heard = [](const WhyConnection& row) { return row.seen.up && row.silence < kQuietMax; };
+    if (is_silent && std::ranges::none_of(why.connections, is_heard)) return silent;
     if (!paths::is_relayed(*active)) return {};
     if (node_.observed().all().empty()) return {ObstacleKind::no_udp, {}};
     if (!peer_paths_.speaks(id)) return {ObstacleKind::other_program, {}};
@@ -210,6 +237,26 @@ std::vector<base::EndpointId> Stack::Impl::cut_off(base::TimePoint now) const {
     if (peers.empty() || knows_relay()) return {};
     std::erase_if(peers, [&](const auto& peer) { return peer_paths_.active(peer).has_value(); });
     return peers;
+}
+
+std::vector<NeighborRow> Stack::Impl::neighbors(base::TimePoint now) const {
+    std::vector<NeighborRow> rows;
+    for (const auto& peer : node_.mesh_neighbors()) {
+        NeighborRow row;
+        row.id = peer;
+        row.name = node_.name_of(peer);
+        row.eager = node_.is_eager(peer);
+        const auto connection = links_.current(peer);
+        if (const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt) {
+            row.remote = stats->remote;
+            row.way = node_.relay_addrs().text(stats->remote);
+            row.rtt = stats->smoothed_rtt;
+            row.origin = stats->origin;
+            row.silence = now - links_.last_heard(peer).value_or(now);
+        }
+        rows.push_back(std::move(row));
+    }
+    return rows;
 }
 
 Why Stack::Impl::why(std::string_view name, base::TimePoint now) const {

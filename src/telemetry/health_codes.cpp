@@ -11,6 +11,9 @@ std::string_view name(HealthCode code) {
         case HealthCode::seed_wrong_key: return "seed_wrong_key";
         case HealthCode::seed_refused: return "seed_refused";
         case HealthCode::no_relay: return "no_relay";
+        case HealthCode::delivery_failing: return "delivery_failing";
+        case HealthCode::not_reachable: return "not_reachable";
+        case HealthCode::fabric_cut_off: return "fabric_cut_off";
         case HealthCode::duplicate_key: return "duplicate_key";
         case HealthCode::law_broken: return "law_broken";
         case HealthCode::peer_behind: return "peer_behind";

@@ -21,6 +21,9 @@ enum class HealthCode : std::uint8_t {
     seed_wrong_key,       // Subject: the seed's id.
     seed_refused,         // Subject: the seed's id.
     no_relay,             // Members cannot be reached, for want of a relay.
+    delivery_failing,     // Subject: the name that is addressed.
+    not_reachable,        // Nobody outside reaches the node, or the relay that it serves.
+    fabric_cut_off,       // A gateway reaches no other mesh.
     duplicate_key,        // Another running node has this node's key.
     law_broken,           // Subject: the kind of the ledger.
     peer_behind,          // Subject: the neighbour's id, '/', and the topic's.

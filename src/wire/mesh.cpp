@@ -102,7 +102,8 @@ void write(Writer& out, const base::EndpointId& id, const std::vector<base::Sock
 void write(Writer& out, const PunchMe& punch) {
     write(out, punch.who, punch.addresses);
     TrailingFields fields(out);
-    if (punch.ports != OuterPorts::untold) fields.present().u8(static_cast<std::uint8_t>(punch.ports));
+    if (punch.ports != OuterPorts::untold || punch.fresh) fields.present().u8(static_cast<std::uint8_t>(punch.ports));
+    if (punch.fresh) write(fields.present(), *punch.fresh);
 }
 void write(Writer& out, const Introduce& introduce) {
     write(out, introduce.to, introduce.addresses);
@@ -230,6 +231,7 @@ PunchMe read_punch_me(Reader& in) {
     punch.who = in.id<base::EndpointId>("who");
     punch.addresses = read_addresses(in);
     if (in.has_trailing("ports")) punch.ports = static_cast<OuterPorts>(in.discriminant_or("ports", 3, 0));
+    if (in.has_trailing("fresh port")) punch.fresh = read_socket_addr(in);
     return punch;
 }
 

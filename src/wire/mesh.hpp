@@ -140,6 +140,8 @@ struct PunchMe {  // Tag 0x14.
     base::EndpointId who;
     std::vector<base::SocketAddr> addresses;  // At most kPunchAddrsMax.
     OuterPorts ports = OuterPorts::untold;
+    // A port that `who` has just opened for the receiver, as its router will show it (paths/port_guessing.hpp, rule 7).
+    std::optional<base::SocketAddr> fresh{};
     friend bool operator==(const PunchMe&, const PunchMe&) = default;
 };
 // "Say PunchMe to `to`, in my name." Nothing answers it.

@@ -134,7 +134,8 @@ class Linked:
         self.lab, self.name = lab, name
 
     def set_link(self, **changes):
-        """`delay` in seconds for one direction, `loss` from 0 to 1."""
+        """`delay` in seconds for one direction, `loss` from 0 to 1, `udp_max` in bytes of payload, `uplink` in bytes
+        a second."""
         self.lab.request("link", name=self.name, **changes)
 
     def cut(self):
@@ -163,7 +164,7 @@ class Site(Linked):
         self.lab.request("forget_mappings", name=self.name)
 
     def forward(self, host, port, protocol="udp"):
-        """Everybody reaches `port` of a host at the same port of the router."""
+        """Everybody reaches `port` of a host at the same port of the router, and with IPv6 at the host's own address."""
         self.lab.request("forward", name=self.name, host=host.name, protocol=protocol, port=port)
 
     def map_ports(self, natpmp="yes"):

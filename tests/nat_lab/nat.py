@@ -90,9 +90,9 @@ class Router:
         """Loses all mappings, as after a restart. Forwarded ports stay."""
         self.by_inside, self.by_outside = {}, {}
 
-    def forward(self, protocol, port, inside):
+    def forward(self, protocol, port, inside, version=4):
         """Opens an outer port for an inner endpoint, as a user does on the page of the router."""
-        self.forwards[protocol, (self.address, port)] = inside
+        self.forwards[protocol, (self.address, port) if version == 4 else inside] = inside
 
     def translates(self, version):
         return version == 4 and self.kind.mapping is not None

@@ -11,13 +11,30 @@ import itertools
 from nat_lab import nat, packets
 
 QUEUE_MAX = 20000  # Packets on their way in the whole lab; further ones are dropped.
+UPLINK_QUEUE_BYTES = 65536
+UDP_HEADER = 8
+TIME_TO_LIVE_AT = 8  # In the header of IPv4.
 
 
 class Link:
-    """What connects a host or a site to the network outside it. Delay and loss are those of one direction."""
+    """What connects a host or a site to the network outside it. Delay and loss are those of one direction. `udp_max`
+    is the largest UDP payload that passes. `uplink` is the rate of the way out, in bytes a second."""
 
-    def __init__(self, delay=0.0, loss=0.0, is_up=True):
-        self.delay, self.loss, self.is_up = delay, loss, is_up
+    def __init__(self, delay=0.0, loss=0.0, is_up=True, udp_max=None, uplink=None):
+        self.delay, self.loss, self.is_up, self.udp_max, self.uplink = delay, loss, is_up, udp_max, uplink
+        self.busy_until = 0.0
+
+    def is_too_large(self, packet):
+        return (self.udp_max is not None and packet.protocol == packets.UDP and
+                len(packet.data) - packet.transport - UDP_HEADER > self.udp_max)
+
+    def queue(self, packet, now):
+        """How long a packet waits for the uplink; None if the queue is full."""
+        waits = max(0.0, self.busy_until - now)
+        if waits * self.uplink > UPLINK_QUEUE_BYTES:
+            return None
+        self.busy_until = now + waits + len(packet.data) / self.uplink
+        return self.busy_until - now
 
 
 class Area:
@@ -114,12 +131,14 @@ class Network:
             self.drops[who.name, "link is cut"] += 1
         elif link.loss and self.rng.random() < link.loss:
             self.drops[who.name, "lost"] += 1
-        elif not link.delay:
+        elif link.is_too_large(packet):
+            self.drops[who.name, "too large"] += 1
+        elif (waits := link.queue(packet, now) if link.uplink and step == self._route else 0.0) == link.delay == 0:
             self._step(who, now, step, target, packet)
-        elif len(self.queue) >= QUEUE_MAX:
+        elif waits is None or len(self.queue) >= QUEUE_MAX:
             self.drops[who.name, "queue full"] += 1
         else:
-            heapq.heappush(self.queue, (now + link.delay, next(self.order), who, step, target, packet))
+            heapq.heappush(self.queue, (now + waits + link.delay, next(self.order), who, step, target, packet))
 
     def _step(self, who, now, step, target, packet):
         try:
@@ -131,6 +150,8 @@ class Network:
         """Forwards a packet that is in `area`."""
         address = packet.destination[0]
         member = area.members.get(address)
+        if area is self.internet and packet.version == 4 and packet.data[TIME_TO_LIVE_AT] <= 2 and not is_group(address, 4):
+            raise nat.Dropped("time exceeded")  # The internet is several routers.
         if member:
             self._descend(member, packet, now)
         elif is_group(address, packet.version):

@@ -191,11 +191,12 @@ class World:
         self._translating(name).router.forget()
 
     def forward(self, name, host, protocol, port):
-        inside = next(address for address, version in self.hosts[host].addresses if version == 4)
-        self._translating(name).router.forward(PROTOCOLS[protocol], port, (inside, port))
+        router = self._translating(name).router
+        for inside, version in self.hosts[host].addresses:
+            router.forward(PROTOCOLS[protocol], port, (inside, port), version)
 
     def link(self, name, **changes):
-        """Changes delay, loss or is_up of a host's or a site's link."""
+        """Changes the attributes of a host's or a site's link."""
         for key, value in changes.items():
             setattr((self.hosts.get(name) or self._site(name)).link, key, value)
 

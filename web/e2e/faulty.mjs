@@ -78,7 +78,8 @@ export async function b_a_pair_is_shown_as_its_first_node_sees_it(tools) {
     await says(gateway, /in [0-9.]+ [µm]?s, directly at 127/);
     await pair.getByLabel('Ping from').fill(broker.name);
     await says(broker, 'no answer');
-    check(!(await pair.innerText()).includes('connected over'), 'the blocked pair is called connected');
+    const text = await pair.innerText();
+    check(!text.includes('connected over'), `the blocked pair is called connected: ${text}`);
   });
   await checkLooks(tools, { pair: `/paths?from=${gateway.name}&to=${far.name}` }, '.pair .detail');
 }

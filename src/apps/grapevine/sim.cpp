@@ -24,6 +24,7 @@
 #include "sim/chaos_command.hpp"
 #include "sim/command.hpp"
 #include "sim/hunt.hpp"
+#include "sim/reach_trial.hpp"
 #include "sim/workload_case.hpp"
 #include "sim/workload_command.hpp"
 
@@ -294,6 +295,11 @@ int run_sim(const cli::Parsed& parsed) {
     }
     if (options->task == sim::Task::run && options->scenario == sim::kHuntName) return run_hunt(parsed, *options);
     if (options->task == sim::Task::run && options->scenario == sim::kChaosName) return run_chaos(parsed, *options);
+    if (options->task == sim::Task::run && options->scenario == sim::kReachName) {
+        const sim::ReachCommand reach{parsed.has("--seed") ? std::optional(options->seeds) : std::nullopt,
+                                      options->output};
+        return with_streams([&](std::ostream& out, std::ostream&) { return sim::run_reach_command(reach, out); });
+    }
     if (options->task == sim::Task::list) return list(*options);
     const auto checked = check_scenario(*options);
     if (!checked) return cli::fail_with(checked.error());
@@ -313,7 +319,10 @@ Command sim_command() {
             "uses every operation of a node at random, and judges what comes of it. Nor is 'chaos': it hurts nodes and "
             "links in each known way, and measures how soon the others notice and how soon all is well again. 'hunt' "
             "tries "
-            "the workload with ever new seeds on all cores, and makes small what fails.",
+            "the workload with ever new seeds on all cores, and makes small what fails. 'reach' combines routers, "
+            "relays, IP versions and links, one network for each seed, "
+            "and checks that messages get through or that the true cause is named; without --seed, it takes enough "
+            "networks for each pair of features.",
         .codes = "0 every run passed, 1 one failed, 2 usage or a scenario that breaks a rule, 4 no such scenario",
         .flags = {{"--seed", cli::Arity::one, "N", "of every random choice, or a range A..B (default 1)"},
                   {"--list", cli::Arity::none, "", "list the scenarios instead"},

@@ -67,6 +67,18 @@ std::vector<SocketAddr> announced_addrs(std::span<const SocketAddr> sockets, std
     return found;
 }
 
+std::vector<SocketAddr> source_addrs(std::span<const SocketAddr> sockets, std::span<const SocketAddr> advertise,
+                                     std::span<const InterfaceAddr> interfaces) {
+    const std::vector<SocketAddr> named = advertised(sockets, advertise);
+    std::vector<SocketAddr> sources;
+    for (const Reachable& one : reachable(sockets, interfaces)) {
+        const auto is_alike = [&](const SocketAddr& other) { return other.family == one.addr.family; };
+        const bool is_only = std::ranges::count_if(named, is_alike) == 1 && std::ranges::count(named, one.addr) == 1;
+        if (is_only && one.use == InterfaceUse::default_route && !one.addr.is_loopback()) sources.push_back(one.addr);
+    }
+    return sources;
+}
+
 std::vector<SocketAddr> local_addrs(std::span<const SocketAddr> sockets, std::span<const InterfaceAddr> interfaces) {
     std::vector<SocketAddr> addrs;
     for (const Reachable& one : reachable(sockets, interfaces))

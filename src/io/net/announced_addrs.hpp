@@ -29,6 +29,13 @@ std::vector<base::SocketAddr> announced_addrs(std::span<const base::SocketAddr> 
                                               std::span<const InterfaceAddr> interfaces,
                                               std::span<const base::SocketAddr> before);
 
+// From which addresses datagrams leave in place of the kernel's choice, at most one of each IP version. Peers open
+// their firewalls for the address that was advertised. It is taken only if it is on the interface with the default
+// route: routers may drop what has the address of another one.
+std::vector<base::SocketAddr> source_addrs(std::span<const base::SocketAddr> sockets,
+                                           std::span<const base::SocketAddr> advertise,
+                                           std::span<const InterfaceAddr> interfaces);
+
 // All at which the sockets can be reached from this machine, loopback included.
 std::vector<base::SocketAddr> local_addrs(std::span<const base::SocketAddr> sockets,
                                           std::span<const InterfaceAddr> interfaces);

@@ -129,6 +129,7 @@ void write_control(msghdr& header, ControlBuffer& buffer, int family, const quic
             writer.add(IPPROTO_IPV6, IPV6_TCLASS, ecn);
     }
     if (batch.segment_bytes != 0) writer.add(SOL_UDP, UDP_SEGMENT, static_cast<std::uint16_t>(batch.segment_bytes));
+    if (batch.hop_limit != 0 && family == AF_INET) writer.add(IPPROTO_IP, IP_TTL, int{batch.hop_limit});
     if (choose_source) add_source(writer, batch.local);
     writer.finish();
 }

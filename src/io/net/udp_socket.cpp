@@ -31,6 +31,11 @@ std::size_t segments_of(const quic::Transmit& batch) {
     return (batch.payload.size() + batch.segment_bytes - 1) / batch.segment_bytes;
 }
 
+// The device or its queue took the datagram and dropped it. The socket stays writable meanwhile.
+bool was_dropped(int error) {
+    return error == ENOBUFS || error == ENOMEM;
+}
+
 base::Error bind_error(const base::SocketAddr& addr, int error) {
     const std::string subject = "address '" + addr.text() + "'";
     if (error == EADDRINUSE)
@@ -262,8 +267,8 @@ UdpSocket::Sent UdpSocket::try_send(const quic::Transmit& chunk) {
     header.msg_iovlen = 1;
     const bool choose_source = local_.is_unspecified() && !chunk.local.is_unspecified();
     write_control(header, control, family_, chunk, choose_source);
-    // A pending ICMP error fails one send, which then is tried again.
-    for (int attempt = 0; attempt < 3; ++attempt) {
+    // An ICMP error about an earlier datagram fails one send, whatever its errno. So each send has a second try.
+    for (int attempt = 0; attempt < 2; ++attempt) {
         ++counters_.sends;
         if (::sendmsg(fd_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
             ++counters_.trains_sent;
@@ -272,11 +277,8 @@ UdpSocket::Sent UdpSocket::try_send(const quic::Transmit& chunk) {
             return Sent::yes;
         }
         send_error_ = errno;
-        if (send_error_ == EAGAIN || send_error_ == EWOULDBLOCK || send_error_ == ENOBUFS) {
-            send_error_ = 0;
-            return Sent::blocked;
-        }
-        if (send_error_ != EINTR && send_error_ != ECONNREFUSED && send_error_ != EHOSTUNREACH) break;
+        if (send_error_ == EAGAIN) return Sent::blocked;
+        if (was_dropped(send_error_)) return Sent::failed;
     }
     if (chunk.segment_bytes != 0 && send_error_ == EIO) disable_gso();  // The device cannot checksum segments.
     const bool gso_limit = send_error_ == EIO || send_error_ == EINVAL || send_error_ == EMSGSIZE;
@@ -293,7 +295,10 @@ void UdpSocket::send_singly(const quic::Transmit& chunk) {
 }
 
 void UdpSocket::count_refused(int error, std::size_t datagrams) {
-    (error == EMSGSIZE ? counters_.dropped_too_large : counters_.dropped_unreachable) += datagrams;
+    if (was_dropped(error))
+        counters_.dropped_queue += datagrams;
+    else
+        (error == EMSGSIZE ? counters_.dropped_too_large : counters_.dropped_unreachable) += datagrams;
 }
 
 void UdpSocket::queue(const quic::Transmit& chunk) {
@@ -304,7 +309,7 @@ void UdpSocket::queue(const quic::Transmit& chunk) {
     ++counters_.deferred;
     pending_bytes_ += chunk.payload.size();
     pending_.push_back(Pending{chunk.local, chunk.remote, chunk.ecn, chunk.segment_bytes,
-                               base::Bytes(chunk.payload.begin(), chunk.payload.end())});
+                               base::Bytes(chunk.payload.begin(), chunk.payload.end()), chunk.hop_limit});
 }
 
 void UdpSocket::on_writable() {
@@ -313,7 +318,7 @@ void UdpSocket::on_writable() {
     pending_bytes_ = 0;
     while (!waiting.empty() && !blocked()) {
         const Pending& next = waiting.front();
-        send_chunk(quic::Transmit{next.local, next.remote, next.ecn, next.payload, next.segment_bytes});
+        send_chunk(quic::Transmit{next.local, next.remote, next.ecn, next.payload, next.segment_bytes, next.hop_limit});
         // A batch that was blocked again is the last of the queue, and must be its first.
         waiting.pop_front();
     }

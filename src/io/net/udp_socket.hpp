@@ -8,7 +8,8 @@
 // What the kernel lacks is noticed once and done without: GSO by sending one by one, GRO and ECN by their absence.
 //
 // A full send queue of the kernel fills a bounded queue here, which is drained when the socket is writable again;
-// beyond it the newest datagrams are dropped and counted, and QUIC recovers as from any loss.
+// beyond it the newest datagrams are dropped and counted, and QUIC recovers as from any loss. Only EAGAIN waits like
+// that, because only then does the kernel say when to go on. Any other error drops the datagram and counts it.
 
 #include <array>
 #include <cstdint>
@@ -30,7 +31,7 @@ struct UdpCounters {
     std::uint64_t trains_received = 0, datagrams_received = 0, bytes_received = 0;
     std::uint64_t reads = 0, sends = 0;     // System calls.
     std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
-    std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue.
+    std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue, or that the device dropped.
     std::uint64_t dropped_too_large = 0;    // Larger than the path: lost probes of the path's size, mostly.
     std::uint64_t dropped_unreachable = 0;  // No route, no permission, network down.
     std::uint64_t dropped_kernel = 0;       // Received by the kernel but lost for want of buffer.
@@ -99,6 +100,7 @@ private:
         quic::Ecn ecn;
         std::size_t segment_bytes;
         base::Bytes payload;
+        std::uint8_t hop_limit;
     };
     struct ReadBatch;
 

@@ -1,7 +1,5 @@
 #include "io/relay/node_relays.hpp"
 
-#include <algorithm>
-#include <set>
 #include <utility>
 
 #include "paths/relay_addrs.hpp"
@@ -21,34 +19,16 @@ NodeRelays::NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::
       key_(key),
       ledger_(ledger),
       stack_(stack),
-      configured_(std::move(configured)),
+      plan_(stack, configured, runtime.now()),
+      trust_{std::move(configured), loopback},
       config_(std::move(config)),
-      loopback_(loopback),
       way_(std::move(way)) {
-    announce();
-    refresh();
-}
-
-void NodeRelays::announce() {
-    std::vector<wire::RelayUrl> at = reached_at_;
-    for (const wire::RelayUrl& served : served_at_)
-        if (std::find(at.begin(), at.end(), served) == at.end()) at.push_back(served);
-    if (at.empty() && !configured_.empty()) at.push_back(configured_.front());
-    stack_.set_relays(std::move(at), runtime_.now());
+    config_.default_token = [this] { return plan_.token(); };
 }
 
 RelayLinks& NodeRelays::links() {
-    if (!links_)
-        links_ =
-            std::make_unique<RelayLinks>(runtime_, key_, ledger_, config_, RelayTrust{configured_, loopback_}, *this);
+    if (!links_) links_ = std::make_unique<RelayLinks>(runtime_, key_, ledger_, config_, trust_, *this);
     return *links_;
-}
-
-bool NodeRelays::needs_relay() const {
-    const auto& observed = stack_.node().observed();
-    if (observed.all().empty()) return links_ != nullptr;  // Nobody sees us but through the relays of others.
-    if (observed.mapping() != paths::NatMapping::none) return true;
-    return !candidates_.empty() && observed.is_translated();  // Rule 1.
 }
 
 base::Status NodeRelays::serve(const std::vector<base::SocketAddr>& bound) {
@@ -58,47 +38,41 @@ base::Status NodeRelays::serve(const std::vector<base::SocketAddr>& bound) {
     auto served = RelayHost::start(runtime_, std::move(config));
     if (!served) return base::fail(served.error().code, "relay: " + served.error().message);
     served_ = std::move(*served);
+    trust_.named.push_back(plan_.serve(bound.front()));
+    review_access();
     return {};
 }
 
 void NodeRelays::set_addrs(const std::vector<base::SocketAddr>& announced) {
-    if (!served_ || announced.empty()) return;
-    served_at_.clear();
-    std::set<base::IpFamily> families;
-    std::vector<wire::RelayUrl> all;
-    for (const base::SocketAddr& addr : announced) {
-        all.push_back(*wire::RelayUrl::parse("http://" + addr.text()));
-        if (families.insert(addr.family).second) served_at_.push_back(all.back());
-    }
-    served_->server().set_urls(all);
-    announce();
+    plan_.set_addrs(announced);
     refresh();
 }
 
-void NodeRelays::admit_members() {
-    if (!served_ || !stack_.node().authority()) return;
-    const std::uint64_t version = stack_.node().directory_version();
-    if (std::exchange(admitted_at_, version) == version) return;
-    std::vector<base::EndpointId> members{stack_.id()};
-    for (const auto& row : stack_.node().directory(runtime_.now()))
-        if (row.id != stack_.id()) members.push_back(row.id);
-    std::sort(members.begin(), members.end());
-    if (members == admitted_) return;
-    admitted_ = members;
+// Tickets expire and are revoked while their holders are connected.
+void NodeRelays::review_access() {
+    const auto authority = stack_.node().authority();
+    const auto minute = authority ? runtime_.now().time_since_epoch() / std::chrono::minutes(1) : 0;
+    const decltype(judged_by_) by{authority, stack_.node().revocations_version(), minute};
+    if (std::exchange(judged_by_, by) == by) return;
     relay::RelayAccess access;
-    access.ids = std::move(members);
-    served_->server().set_access(std::move(access));
+    if (authority)
+        access.judge = [this](const auto& id, std::string_view token) {
+            return plan_.admits(id, token, runtime_.now());
+        };
+    served_->set_access(std::move(access));
 }
 
 void NodeRelays::refresh() {
-    admit_members();
-    std::vector<wire::RelayUrl> wanted = configured_;
-    if (wanted.empty() && !served_at_.empty()) wanted.push_back(served_at_.front());
-    if (wanted.empty()) wanted = stack_.node().relays_of_others();
-    if (wanted.empty() && needs_relay()) wanted = stack_.node().known_relays();
-    if (wanted == candidates_) return;
-    candidates_ = wanted;
-    links().set_candidates(std::move(wanted));
+    plan_.refresh(runtime_.now());
+    if (served_) {
+        review_access();
+        if (served_urls_ != plan_.served_urls()) served_->server().set_urls(served_urls_ = plan_.served_urls());
+    }
+    if (candidates_ != plan_.candidate_links()) links().set_candidates(candidates_ = plan_.candidate_links());
+}
+
+void NodeRelays::on_directory_changed() {
+    if (candidates_.empty()) refresh();
 }
 
 void NodeRelays::send(const quic::Transmit& batch) {
@@ -107,16 +81,17 @@ void NodeRelays::send(const quic::Transmit& batch) {
         ++unknown_;
         return;
     }
-    links().send(RelayedBatch{to->relay, to->peer, batch.ecn, batch.segment_bytes, batch.payload});
+    links().send(RelayedBatch{plan_.link_of(to->relay), to->peer, batch.ecn, batch.segment_bytes, batch.payload});
 }
 
 void NodeRelays::on_network_changed() {
+    plan_.on_network_changed();
     if (links_) links_->on_network_changed();
 }
 
 void NodeRelays::on_relayed(const RelayedBatch& batch) {
     quic::ReceivedDatagram datagram;
-    datagram.remote = stack_.relayed_addr(batch.relay, batch.peer);
+    datagram.remote = stack_.relayed_addr(plan_.relay_of(batch.relay), batch.peer);
     datagram.ecn = batch.ecn;
     datagram.payload = batch.payload;
     datagram.segment_bytes = batch.segment_bytes;
@@ -125,8 +100,7 @@ void NodeRelays::on_relayed(const RelayedBatch& batch) {
 }
 
 void NodeRelays::on_reached_at(const std::vector<wire::RelayUrl>& relays) {
-    reached_at_ = relays;
-    announce();
+    plan_.on_reached_at(relays, runtime_.now());
     way_.came();
 }
 
@@ -164,7 +138,10 @@ std::vector<stack::Figure> NodeRelays::figures() const {
 }
 
 std::vector<RelayRow> NodeRelays::rows() const {
-    return links_ ? links_->rows() : std::vector<RelayRow>();
+    std::vector<RelayRow> rows = links_ ? links_->rows() : std::vector<RelayRow>();
+    for (RelayRow& row : rows)
+        row.url = plan_.relay_of(row.url);
+    return rows;
 }
 
 }  // namespace grapevine::io

@@ -72,6 +72,11 @@ public:
     void set_fault(RelayFault fault);
 
     [[nodiscard]] const std::vector<base::SocketAddr>& bound() const { return bound_; }
+    // Disconnects those who may not use the relay any more.
+    void set_access(relay::RelayAccess access) {
+        server_.set_access(std::move(access));
+        finish();
+    }
     [[nodiscard]] relay::RelayServer& server() { return server_; }
     [[nodiscard]] const relay::RelayServer& server() const { return server_; }
 

@@ -92,7 +92,7 @@ RelayLink::~RelayLink() {
 std::string RelayLink::token() const {
     for (const auto& [url, token] : config_.tokens)
         if (url == url_) return token;
-    return {};
+    return config_.default_token ? config_.default_token() : std::string();
 }
 
 relay::RelayClientCounters RelayLink::counters() const {

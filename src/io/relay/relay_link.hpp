@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,7 +36,8 @@ struct RelayLinksConfig {
     relay::RelayClientConfig client;  // Its token is not used, see below.
     // What a relay wants to see before it serves us. A token is sent to its own relay only.
     std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
-    std::string ca_file;  // PEM; empty: the system's authorities.
+    std::function<std::string()> default_token;  // For all other relays, asked at each connection; may be empty.
+    std::string ca_file;                         // PEM; empty: the system's authorities.
     ResolverOptions resolver;
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
     // TCP repeats its SYN after 1, 3 and 7 s. A new attempt finds a host that is back sooner than the last of these.

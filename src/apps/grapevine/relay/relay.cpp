@@ -159,7 +159,7 @@ void reload_access(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log)
     if (!parsed.has("--access")) return;
     auto access = read_relay_access(parsed.text("--access"));
     if (access)
-        host.server().set_access(std::move(*access));
+        host.set_access(std::move(*access));
     else
         log.write(io::LogLevel::error, "io.relay", "the former access stays: %s", access.error().message.c_str());
 }
