@@ -95,9 +95,11 @@ std::string shorter_ending_of(const Host& host, const stack::Why& why) {
 std::string connection_text(const stack::Why& why) {
     const auto up = std::find_if(why.connections.begin(), why.connections.end(),
                                  [](const stack::WhyConnection& one) { return one.seen.up; });
-    if (up != why.connections.end())
-        return "connected over " + up->way + ", last packet " + seconds_text(up->silence) + " ago";
-    return why.connections.empty() ? "not connected" : "being dialled";
+    if (up == why.connections.end()) return why.connections.empty() ? "not connected" : "being dialled";
+    const bool is_doubted =
+        std::ranges::any_of(why.paths, [](const auto& path) { return path.row.is_active && path.row.is_doubted; });
+    return (is_doubted ? "waiting for an answer over " : "connected over ") + up->way + ", last packet " +
+           seconds_text(up->silence) + " ago";
 }
 
 // What is in the way, as the rest of a sentence.
