@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 constexpr base::Duration kSettle = 15s;
 constexpr base::Duration kRelayAway = 30s;
 constexpr base::Duration kTick = 100ms;
-constexpr std::size_t kRequestBytes = 60'000, kStreamBytes = 20'000;
+constexpr std::size_t kLargeRequestBytes = 60'000, kStreamBytes = 20'000;
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
 
 // What one worker sends to the other, one after the other, each until it succeeds.
@@ -106,11 +106,11 @@ private:
     void submit(Role worker) {
         Errand& errand = errands_[worker];
         const bool is_stream = errand.step == Errand::stream;
-        const std::size_t bytes = errand.step == Errand::large_request ? kRequestBytes : is_stream ? 0 : 1;
+        const std::size_t bytes = errand.step == Errand::large_request ? kLargeRequestBytes : is_stream ? 0 : 1;
         delivery::Submission message{{names_[other(worker)]},
                                      is_stream ? delivery::MessageKind::stream : delivery::MessageKind::request,
                                      base::Bytes(bytes),
-                                     {bytes == kRequestBytes ? 30s : 10s}};
+                                     {bytes == kLargeRequestBytes ? 30s : 10s}};
         errand.open = world_.stack(worker).submit(std::move(message), world_.now())->sequence;
         errand.streamed = 0;
         world_.turn(worker);

@@ -28,7 +28,7 @@ NetworkConfig network_of(std::uint64_t seed) {
     return config;
 }
 
-struct Role {
+struct Seat {
     std::size_t mesh = 1;
     std::size_t place = 0;  // In its mesh. The others look for the first one.
     bool is_gateway = false;
@@ -36,26 +36,26 @@ struct Role {
 
 // Meshes of a gateway and a few more; the second one is closed. Most are small, so that runs are fast. Where they are
 // large, more depends on the order of tables: half of those run twice (workload_search.hpp).
-std::vector<Role> roles_of(std::uint64_t seed) {
+std::vector<Seat> seats_of(std::uint64_t seed) {
     base::Rng rng(seed ^ 0x726f6c6573ULL);
     const std::size_t meshes = rng.chance(0.3) ? 3 : 2;
     const bool is_large = seed % kLargeEvery == 0;
-    std::vector<Role> roles;
+    std::vector<Seat> seats;
     for (std::size_t mesh = 1; mesh <= meshes; ++mesh) {
         const std::size_t count = is_large ? 6 + rng.index(5) : 2 + rng.index(3);
         for (std::size_t place = 0; place < count; ++place)
-            roles.push_back({mesh, place, place == 0 || (place == 2 && rng.chance(0.5))});
+            seats.push_back({mesh, place, place == 0 || (place == 2 && rng.chance(0.5))});
     }
-    return roles;
+    return seats;
 }
 
 }  // namespace
 
 std::vector<std::size_t> spare_nodes(std::uint64_t seed) {
-    const std::vector<Role> roles = roles_of(seed);
+    const std::vector<Seat> seats = seats_of(seed);
     std::vector<std::size_t> nodes;
-    for (std::size_t node = 0; node < roles.size(); ++node)
-        if (roles[node].place > 0) nodes.push_back(node);
+    for (std::size_t node = 0; node < seats.size(); ++node)
+        if (seats[node].place > 0) nodes.push_back(node);
     return nodes;
 }
 
@@ -87,17 +87,17 @@ Workload::Workload(const WorkloadOptions& options, const WorkloadHooks& hooks)
 }
 
 void Workload::cast() {
-    for (const Role& role : roles_of(options_.seed)) {
+    for (const Seat& seat : seats_of(options_.seed)) {
         Member member;
-        member.mesh = "mesh" + std::to_string(role.mesh);
-        member.type = role.is_gateway ? "gateway" : "broker";
-        member.is_fixed = role.place == 0;
+        member.mesh = "mesh" + std::to_string(seat.mesh);
+        member.type = seat.is_gateway ? "gateway" : "broker";
+        member.is_fixed = seat.place == 0;
         member.serial = new_serial();
         NodeSpec spec;
         spec.mesh = member.mesh;
         spec.type = member.type;
-        const std::size_t first = size() - role.place;
-        spec.seeds = {role.place == 0 ? first + 1 : first};
+        const std::size_t first = size() - seat.place;
+        spec.seeds = {seat.place == 0 ? first + 1 : first};
         members_.push_back(std::move(member));
         world_.add(std::move(spec));
     }
