@@ -46,14 +46,15 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
         std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });
     const Observation word{by, address, vantage};
     const bool is_known = std::find(observations_.begin(), observations_.end(), word) != observations_.end();
+    const auto is_alike = [&](const Observation& old) { return old.by == by && old.address.family == address.family; };
     const bool is_of_two = std::any_of(observations_.begin(), observations_.end(), [&](const Observation& other) {
-        return other.by == by && other.vantage != vantage;
+        return is_alike(other) && other.vantage != vantage;
     });
     // Of two words of one peer, the order is that in which the NAT chose the ports: it shows whether it counts.
     if (is_known && is_of_two) return;
     // Where the peer sees this node elsewhere than before, what it saw at the other port is outdated as well.
     std::erase_if(observations_, [&](const Observation& old) {
-        return old.by == by && (old.vantage == vantage || vantage == Vantage::node_port);
+        return is_alike(old) && (old.vantage == vantage || vantage == Vantage::node_port);
     });
     observations_.push_back(word);
     if (observations_.size() <= kObserversMax) return;

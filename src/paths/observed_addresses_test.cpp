@@ -34,6 +34,14 @@ TEST_F(ObservedAddressesTest, NothingIsKnownUntilSomebodySays) {
     EXPECT_EQ(observed_.to_punch(), kOwn);
 }
 
+// Otherwise each probe of a peer's other path changes the digest, which causes the next probe.
+TEST_F(ObservedAddressesTest, KeepsWhatAPeerSeesByEachIpVersion) {
+    const base::SocketAddr v6 = base::SocketAddr::v6({0x20, 0x01, 0x0d, 0xb8, 0, 1}, 4000);
+    observed_.observe(observer(1), outside(6000));
+    observed_.observe(observer(1), v6);
+    EXPECT_EQ(observed_.to_announce(), (std::vector{outside(6000), v6}));
+}
+
 // Five nodes in one home, and one elsewhere.
 TEST_F(ObservedAddressesTest, OnePeerOutsideKnowsMoreOfTheNatThanAllInside) {
     observed_.observe(observer(1), outside(6000));
