@@ -74,8 +74,8 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         if (after.bytes_in_flight == 0 || has_acknowledged) acknowledged_at_ = now;
         if (has_acknowledged && established_) {
             const base::Duration rtt(static_cast<base::Duration::rep>(after.latest_rtt));
-            flight_limit_.on_acknowledged(before.bytes_in_flight - after.bytes_in_flight, rtt, after.bytes_in_flight,
-                                          now);
+            shared_.recent_rtt = std::min(rtt, (shared_.recent_rtt + rtt) / 2);
+            flight_limit_.on_acknowledged(before.bytes_in_flight - after.bytes_in_flight, rtt);
         }
         // A congestion window that shrinks tells of a loss, which is to be repaired at once.
         may_wait = is_plain && after.cwnd >= before.cwnd && (got_data_ || (ack_due_ && has_acknowledged));

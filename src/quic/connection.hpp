@@ -51,6 +51,9 @@ namespace grapevine::quic {
 // The RFC's and iroh's 333 ms cost a full second for one lost packet; 100 ms makes it 0.3 s, and is above the round
 // trip of almost every path, so that it seldom repeats a packet in vain.
 inline constexpr base::Duration kInitialRtt = base::Duration(std::chrono::milliseconds(100));
+// While all round trips of the endpoint are longer, its own link is slow or full, and repeated handshakes would keep it
+// so. Then a handshake begins with Shared::recent_rtt, up to this.
+inline constexpr base::Duration kInitialRttMax = base::Duration(std::chrono::seconds(1));
 // Bytes of a packet that are not DATAGRAM payload: short header with a 20-byte id, 4-byte number, frame header, AEAD
 // tag.
 inline constexpr std::size_t kDatagramOverhead = 1 + 20 + 4 + 3 + 16;
@@ -241,7 +244,7 @@ private:
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
     [[nodiscard]] std::uint64_t data_in_flight() const;  // Bytes of streams.
-    [[nodiscard]] bool is_flight_full(base::TimePoint now);
+    [[nodiscard]] bool is_flight_full();
     void note_stall(base::TimePoint now);
     void restart_dial(base::TimePoint now);
 
@@ -292,8 +295,7 @@ private:
 
     // Writing.
     bool write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also);
-    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
-                              Destination& destination);
+    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, Destination& destination);
     ngtcp2_ssize write_datagram(std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,
                                 ngtcp2_pkt_info* info);
     ngtcp2_ssize write_stream_frame(Stream* stream, std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,

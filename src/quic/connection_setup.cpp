@@ -17,7 +17,7 @@ ngtcp2_settings Connection::make_settings(base::TimePoint now) const {
     ngtcp2_settings settings;
     ngtcp2_settings_default(&settings);
     settings.initial_ts = to_native(now);
-    settings.initial_rtt = to_native(kInitialRtt);
+    settings.initial_rtt = to_native(std::clamp(shared_.recent_rtt, kInitialRtt, kInitialRttMax));
     settings.max_tx_udp_payload_size = kPacketBytesMax;
     settings.ack_thresh = 1;
     settings.rand_ctx.native_handle = &shared_.secrets;

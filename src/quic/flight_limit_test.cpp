@@ -7,25 +7,50 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(FlightLimit, DoublesWithEachRoundTripAndBeginsAnewAfterAnIdleTime) {
-    FlightLimit limit;
-    base::TimePoint now = base::TimePoint{} + 100s;
-    for (int trip = 0; trip < 10; ++trip) {
-        const std::uint64_t bytes = limit.bytes(now);
-        EXPECT_GE(bytes, kFlightFirst << trip);
-        limit.on_acknowledged(bytes, 200ms, 0, now += 200ms);
-    }
-    EXPECT_EQ(limit.bytes(now + 10s), kFlightFirst);
+constexpr base::Duration kThinByte = 125us;  // 64 kbit/s.
+
+// All that may be in flight is sent, and acknowledged at once, as behind TCP.
+void fill(FlightLimit& limit, base::Duration rtt) {
+    limit.on_reached();
+    limit.on_acknowledged(limit.bytes(), rtt);
 }
 
-TEST(FlightLimit, KeepsTheQueueOfASlowLinkBelowASecond) {
+base::Duration queue_of(const FlightLimit& limit) {
+    return static_cast<int>(limit.bytes()) * kThinByte;
+}
+
+TEST(FlightLimit, DoublesWithEachRoundTripWhileDataWaits) {
     FlightLimit limit;
-    base::TimePoint now = base::TimePoint{} + 100s;
-    limit.on_acknowledged(30, 20ms, 0, now);
-    for (int packet = 0; packet < 100; ++packet) {  // 64 kbit/s.
-        limit.on_reached();
-        limit.on_acknowledged(1200, 500ms, 1200, now += 150ms);
-        EXPECT_LT(limit.bytes(now), 8000U);
+    for (int trip = 0; trip < 10; ++trip) {
+        EXPECT_EQ(limit.bytes(), kFlightFirst << trip);
+        fill(limit, 200ms);
+    }
+    limit.on_acknowledged(100'000, 200ms);
+    EXPECT_EQ(limit.bytes(), kFlightFirst << 10);
+}
+
+TEST(FlightLimit, GrowsOnAPathByASatellite) {
+    FlightLimit limit;
+    for (int trip = 0; trip < 12; ++trip)
+        fill(limit, 700ms);
+    EXPECT_GT(limit.bytes(), 1'000'000U);
+}
+
+TEST(FlightLimit, KeepsTheQueueOfASlowLinkShort) {
+    FlightLimit limit;
+    limit.on_acknowledged(30, 20ms);
+    for (int trip = 0; trip < 10; ++trip) {
+        fill(limit, 20ms + queue_of(limit));
+        EXPECT_LT(queue_of(limit), 500ms);
+    }
+}
+
+TEST(FlightLimit, DoesNotKeepAQueueThatWasThereBefore) {
+    FlightLimit limit;
+    fill(limit, 3s);
+    for (int trip = 0; trip < 10; ++trip) {
+        fill(limit, queue_of(limit));
+        EXPECT_LE(queue_of(limit), kFlightRttMax + kFlightQueueing);
     }
 }
 
