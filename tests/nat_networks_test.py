@@ -61,10 +61,12 @@ def a_sender_on_a_thin_uplink_stays_a_member(_):
         assert all(event["kind"] != "died" for event in story), story
 
 
-def two_routers_that_only_masquerade_deliver(_):
-    """So far through the relay: docs/status.md."""
+def two_routers_that_only_masquerade_go_direct(_):
     with nat_lab.Lab() as lab:
-        expect_all_through(Network(lab, router_a="linux", router_b="linux", relay="gateway"))
+        network = Network(lab, router_a="linux", router_b="linux", relay="gateway")
+        a, b = network.nodes["a"], network.nodes["b"]
+        expect_all_through(network)
+        cli.wait_until(lambda: "relay" not in way(a, b) + way(b, a), SECONDS, "a direct path is found", 500)
 
 
 def a_host_sends_from_the_address_that_it_advertises(_):
@@ -118,6 +120,6 @@ if __name__ == "__main__":
                        a_node_without_udp_joins_a_closed_mesh_and_reaches_a_public_node_of_another,
                        a_relay_behind_a_mapped_address_announces_the_public_one,
                        a_path_that_drops_large_packets_is_not_used, a_sender_on_a_thin_uplink_stays_a_member,
-                       two_routers_that_only_masquerade_deliver, a_host_sends_from_the_address_that_it_advertises,
+                       two_routers_that_only_masquerade_go_direct, a_host_sends_from_the_address_that_it_advertises,
                        a_device_that_drops_large_packets_makes_nothing_spin,
                        messages_that_fail_between_meshes_are_an_issue]))
