@@ -17,6 +17,11 @@ constexpr base::Duration kSettle = 15s;
 constexpr base::Duration kRelayAway = 30s;
 constexpr base::Duration kTick = 100ms;
 constexpr std::size_t kLargeRequestBytes = 60'000, kStreamBytes = 20'000;
+constexpr base::Duration kRestAfter = 60s;
+// Law 4: the most in so long a time. Searches for a direct path go on, and begin anew with each connection. Where one
+// probe causes the next, there are thousands.
+constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
+    {{"paths.questions_sent", 600}, {"directory.emitted_urgent", 4}}};
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
 
 // What one worker sends to the other, one after the other, each until it succeeds.
@@ -48,6 +53,7 @@ public:
             change();
             exchange(Phase::after);
         }
+        if (report_.stopped == 0) judge_rest();
         const stack::Why why = world_.stack(kWorkerA).why(world_.stack(kWorkerB).id().hex(), world_.now());
         report_.is_direct = std::ranges::any_of(
             why.paths, [](const auto& path) { return path.row.is_active && !paths::is_relayed(path.row.remote); });
@@ -190,6 +196,26 @@ private:
         for (const Role worker : {kWorkerA, kWorkerB})
             if (const std::string said = issues_of(worker); !said.empty())
                 report_.findings.push_back("law 3: all gets through, and yet:" + said);
+    }
+
+    [[nodiscard]] std::uint64_t count(Role role, std::string_view name) {
+        const auto figures = world_.stack(role).figures();
+        return std::ranges::find(figures, name, &node::Figure::name)->value;
+    }
+
+    void judge_rest() {
+        world_.run_for(kRestAfter);
+        std::vector<std::uint64_t> before;
+        for (const Role worker : {kWorkerA, kWorkerB})
+            for (const auto& [name, most] : kAtRest)
+                before.push_back(count(worker, name));
+        world_.run_for(kRestAfter);
+        auto earlier = before.begin();
+        for (const Role worker : {kWorkerA, kWorkerB})
+            for (const auto& [name, most] : kAtRest)
+                if (const std::uint64_t more = count(worker, name) - *earlier++; more > most)
+                    report_.findings.push_back("law 4: at rest, " + std::string(name) + " of " +
+                                               std::string(kRoleNames[worker]) + " grew by " + std::to_string(more));
     }
 
     ReachCase reach_;

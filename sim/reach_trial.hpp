@@ -7,6 +7,8 @@
 //  2. If a worker gets nothing through, then kNamedWithin after its first try the health of some node, or its own
 //     `why`, names a cause that is true, and none that is false.
 //  3. As long as nothing changes and law 1 applies both ways, nobody is declared dead, and the workers are healthy.
+//  4. A minute after all got through, the workers are at rest: their addresses do not flap, and probes do not
+//     keep each other going.
 
 #include <cstdint>
 #include <iosfwd>

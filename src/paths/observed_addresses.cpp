@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 
 #include "paths/likelihood.hpp"
@@ -67,19 +68,14 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
 }
 
 void ObservedAddresses::forget(const base::EndpointId& by) {
-    while (forget_one(by)) {
-    }
-}
-
-bool ObservedAddresses::forget_one(const base::EndpointId& by) {
-    const auto last = std::find_if(observations_.begin(), observations_.end(),
-                                   [&](const Observation& known) { return known.by == by; });
-    if (last == observations_.end() || observations_.size() == 1) return false;
-    const auto outside = std::count_if(observations_.begin(), observations_.end(),
-                                       [](const Observation& known) { return !is_inside(known.address); });
-    if (!is_inside(last->address) && outside <= 1) return false;
-    observations_.erase(last);
-    return true;
+    const auto is_replaced = [&](const Observation& old) {
+        return old.by == by && std::ranges::any_of(observations_, [&](const Observation& other) {
+                   return other.by != by && (is_inside(old.address) || !is_inside(other.address));
+               });
+    };
+    std::deque<Observation> kept;
+    std::ranges::remove_copy_if(observations_, std::back_inserter(kept), is_replaced);
+    observations_ = std::move(kept);
 }
 
 // Rule 1: words from outside before those from the own network, and among these the words of members.

@@ -64,7 +64,7 @@ public:
 
     // An address at which no node can be is passed over.
     void observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage = Vantage::node_port);
-    // The peer is not connected any more. The last word stays, and so does the last from outside.
+    // The peer is not connected any more. What the last peer saw stays, and what the last one outside saw.
     void forget(const base::EndpointId& by);
     // Where this node listens: as it announces it, and on this machine.
     void set_own(std::span<const base::SocketAddr> own) { own_.assign(own.begin(), own.end()); }
@@ -106,7 +106,6 @@ private:
         base::SocketAddr ip;  // Port 0.
         std::vector<std::uint16_t> ports;
     };
-    bool forget_one(const base::EndpointId& by);
     [[nodiscard]] Seen seen(base::IpFamily family) const;
     [[nodiscard]] std::vector<Observation> believed(base::IpFamily family) const;
     [[nodiscard]] bool is_own(const base::SocketAddr& addr) const;

@@ -221,6 +221,8 @@ std::optional<base::Bytes> PeerPaths::open_question(const base::EndpointId& id, 
 void PeerPaths::on_port_closed(const base::EndpointId& id, std::uint16_t port) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
+    std::erase_if(peer->paths,
+                  [&](const Path& path) { return path.route.local.port == port && path.route.remote != peer->active; });
     for (Path& path : peer->paths)
         if (path.route.local.port == port) path.route.local = {};
 }
@@ -279,17 +281,17 @@ std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::
     if (!std::exchange(peer.speaks, true) && active != nullptr)  // Rule 1.
         out.push_back(use(id, *active));
     if (probe->kind == wire::ProbeKind::question)
-        on_question(id, peer, *keys, from, *probe, port, now, out);
+        on_question(peer, *keys, from, *probe, datagram.size(), port, now, out);
     else if (peer.open && peer.open->nonce == probe->nonce)
         on_open_answer(id, peer, from, *probe, now, out);
     else
-        on_answer(id, peer, from, *probe, now, out);
+        on_answer(id, peer, from, *probe, port, now, out);
     schedule(id, peer);
     return id;
 }
 
-void PeerPaths::on_question(const base::EndpointId&, Peer& peer, const Keys& keys, const Route& from,
-                            const wire::PathProbe& probe, PortUse port, base::TimePoint now, PathEffects& out) {
+void PeerPaths::on_question(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe,
+                            std::size_t bytes, PortUse port, base::TimePoint now, PathEffects& out) {
     ++counters_.questions_received;
     const auto seen_at = is_relayed(from.remote) ? std::nullopt : std::optional(from.remote);
     out.push_back(
@@ -297,6 +299,7 @@ void PeerPaths::on_question(const base::EndpointId&, Peer& peer, const Keys& key
     if (from.remote == peer.active || port == PortUse::lent) return;
     Path* path = find(peer, from.remote);
     if (path == nullptr) path = add(peer, from);
+    if (path->is_narrow && bytes < kPacketMin) return;  // Or each side's measurement would begin the other's, for ever.
     const bool is_other = port == PortUse::side && path->route.local.port != from.local.port;
     // A way that has just answered is not asked again: else each question would cause the next, on a long round trip.
     const base::Duration lately = std::max(path->question ? config_.again : config_.seek_first, 2 * path->rtt);
@@ -316,7 +319,7 @@ void PeerPaths::on_question(const base::EndpointId&, Peer& peer, const Keys& key
 void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                                base::TimePoint now, PathEffects& out) {
     ++counters_.answers_received;
-    if (probe.seen_at) out.push_back(SeenAt{id, *probe.seen_at, peer.open->use});
+    if (probe.seen_at && peer.open->use == OpenUse::view) out.push_back(SeenAt{id, *probe.seen_at, OpenUse::view});
     if (peer.open->use == OpenUse::view || from.remote == peer.active) return;
     Path* path = find(peer, from.remote);
     if (path == nullptr) path = add(peer, from);
@@ -327,7 +330,7 @@ void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Rou
 }
 
 void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
-                          base::TimePoint now, PathEffects& out) {
+                          PortUse port, base::TimePoint now, PathEffects& out) {
     Path* path = find(peer, from.remote);
     if (path != nullptr && take_size(id, peer, *path, probe.nonce, now, out)) return;
     const bool is_open = path != nullptr && path->question;
@@ -346,8 +349,8 @@ void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& f
     path->again_at.reset();
     path->unanswered = 0;
     path->route.local = from.local;
-    if (probe.seen_at) out.push_back(SeenAt{id, *probe.seen_at});
     const bool is_active = path->route.remote == peer.active;
+    if (probe.seen_at && is_active && port == PortUse::own) out.push_back(SeenAt{id, *probe.seen_at});
     const bool was_doubted = is_active && std::exchange(peer.doubted_at, std::nullopt);
     if (is_active) {
         peer.decide_at.reset();

@@ -134,7 +134,8 @@ struct PathChanged {
     base::Duration silence{};  // Of the way that was lost, since it was in doubt.
     friend bool operator==(const PathChanged&, const PathChanged&) = default;
 };
-// An answer came directly, and says where the peer sees us.
+// Where the peer sees this node's own port, by the active path or as OpenUse::view asked. Other paths can have other
+// mappings: the announced address would change with each of them, and each change would begin another search.
 struct SeenAt {
     base::EndpointId by;
     base::SocketAddr address;
@@ -279,12 +280,12 @@ private:
     [[nodiscard]] bool may_send_hearsay(base::SocketAddr to, base::TimePoint now);
     void ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void doubt(Peer& peer, base::TimePoint now, PathEffects& out);
-    void on_question(const base::EndpointId& id, Peer& peer, const Keys& keys, const Route& from,
-                     const wire::PathProbe& probe, PortUse port, base::TimePoint now, PathEffects& out);
+    void on_question(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe, std::size_t bytes,
+                     PortUse port, base::TimePoint now, PathEffects& out);
     void on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                         base::TimePoint now, PathEffects& out);
     void on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
-                   base::TimePoint now, PathEffects& out);
+                   PortUse port, base::TimePoint now, PathEffects& out);
     // peer_paths_sizes.cpp
     void measure(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void try_size(Peer& peer, Path& path, std::size_t step, base::TimePoint now, PathEffects& out);

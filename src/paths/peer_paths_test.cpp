@@ -1,80 +1,11 @@
 #include "paths/peer_paths.hpp"
 
-#include <gtest/gtest.h>
+#include "paths/peer_paths_testing.hpp"
 
-#include "paths/relay_addrs.hpp"
-
-namespace grapevine::paths {
+namespace grapevine::paths::peer_paths_testing {
 namespace {
 
 using namespace std::chrono_literals;
-
-base::EndpointId id(std::uint8_t n) {
-    base::EndpointId id;
-    id.bytes[0] = n;
-    return id;
-}
-base::SocketAddr at(std::uint8_t n, std::uint16_t port = 4433) {
-    return base::SocketAddr::v4(203, 0, 113, n, port);
-}
-
-// One side, and a peer that answers as the test wants it.
-class PeerPathsTest : public ::testing::Test {
-protected:
-    static wire::PathSecret secret() { return {}; }
-
-    void connect(const base::SocketAddr& remote, PeerPaths::Session session = 1) {
-        paths_.on_connected(session, kPeer, wire::probe_keys(secret(), wire::ProbeSide::dialled), {{}, remote}, now_,
-                            out_);
-    }
-    // What was wanted since it was last asked for.
-    template <typename T>
-    std::vector<T> take() {
-        std::vector<T> found;
-        for (const PathEffect& effect : out_)
-            if (const T* match = std::get_if<T>(&effect)) found.push_back(*match);
-        std::erase_if(out_, [](const PathEffect& effect) { return std::holds_alternative<T>(effect); });
-        return found;
-    }
-    // Answers the open questions to `remote`, and those alone.
-    std::size_t answer(const base::SocketAddr& remote, std::size_t size_max = kPacketMax,
-                       const base::SocketAddr& local = {}) {
-        std::size_t answered = 0;
-        for (const SendProbe& sent : take<SendProbe>()) {
-            const auto probe = wire::decode_path_probe(sent.datagram, peer_keys_.theirs);
-            if (!probe || probe->kind != wire::ProbeKind::question) continue;
-            if (sent.route.remote != remote || sent.datagram.size() > size_max) continue;
-            ++answered;
-            const wire::PathProbe word{wire::ProbeKind::answer, probe->nonce, at(1)};
-            paths_.on_datagram({local, remote}, wire::encode(word, peer_keys_.ours), now_, out_);
-        }
-        return answered;
-    }
-    // Also those that the answers lead to.
-    void answer_all(const base::SocketAddr& remote, std::size_t size_max = kPacketMax,
-                    const base::SocketAddr& local = {}) {
-        while (answer(remote, size_max, local) > 0) {
-        }
-    }
-    void ask_from(const base::SocketAddr& remote) {
-        const wire::PathProbe word{wire::ProbeKind::question, ++nonce_, {}};
-        paths_.on_datagram({{}, remote}, wire::encode(word, peer_keys_.ours), now_, out_);
-    }
-    void pass(base::Duration time) {
-        now_ += time;
-        paths_.on_deadline(now_, out_);
-    }
-
-    const base::EndpointId kPeer = id(2);
-    const wire::ProbeKeys peer_keys_ = wire::probe_keys(secret(), wire::ProbeSide::accepted);
-    RelayAddrs relays_;
-    const base::SocketAddr relay_ = relays_.of({wire::RelayUrl{"https://relay.example/"}, kPeer});
-    base::Rng rng_{1};
-    PeerPaths paths_{PeerPathsConfig{}, rng_};
-    PathEffects out_;
-    base::TimePoint now_ = base::TimePoint{} + 100s;
-    std::uint64_t nonce_ = 0;
-};
 
 TEST_F(PeerPathsTest, WhileAllIsWellNothingIsSentAndNothingIsDue) {  // Rule 2.
     connect(at(2));
@@ -119,26 +50,13 @@ TEST_F(PeerPathsTest, ADirectWayThatAnswersReplacesTheRelay) {  // Rules 5 and 8
     now_ += 30ms;
     EXPECT_EQ(answer(at(3)), 1U);
     EXPECT_TRUE(take<UsePath>().empty()) << "a small question proves nothing";
-    EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1)}}));
+    EXPECT_TRUE(take<SeenAt>().empty()) << "only the active path tells where this node is";
     now_ += 30ms;
     EXPECT_EQ(answer(at(3)), 2U) << "a large one, and a small one behind it";
+    EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1)}}));
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(3)}, kPacketMax}}));
     ASSERT_EQ(take<PathChanged>().size(), 1U);
     EXPECT_EQ(paths_.active(kPeer), at(3));
-}
-
-TEST_F(PeerPathsTest, AWayThatCarriesLessIsUsedWithWhatItCarries) {  // Rule 8.
-    connect(relay_);
-    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
-    answer(at(2));
-    std::size_t carried = 0;
-    for (int i = 0; i < 5; ++i) {
-        (void)answer(at(2), 1400);
-        for (const UsePath& use : take<UsePath>())
-            carried = use.packet_max;
-        pass(200ms);
-    }
-    EXPECT_EQ(carried, 1392U);
 }
 
 TEST_F(PeerPathsTest, AQuietWayIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent) {  // Rule 3.
@@ -289,45 +207,6 @@ TEST_F(PeerPathsTest, APeerThatComesBackElsewhereIsFollowedBeforeAnythingIsMisse
     EXPECT_EQ(paths_.active(kPeer), at(3));
 }
 
-TEST_F(PeerPathsTest, AWayThatIsUsedAgainIsMeasuredAgain) {  // Rule 8.
-    connect(at(2));
-    ask_from(at(2));
-    paths_.on_quiet(kPeer, now_, out_);
-    paths_.suggest(kPeer, std::vector{relay_}, now_, out_);
-    now_ += 20ms;
-    answer(relay_);
-    pass(300ms);
-    ASSERT_EQ(paths_.active(kPeer), relay_);
-    now_ += 1s;
-    out_.clear();
-    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
-    now_ += 20ms;
-    answer_all(at(2), 1300);
-    EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, 1280}}));
-}
-
-TEST_F(PeerPathsTest, ANarrowWayDoesNotReplaceTheRelay) {  // Rule 8.
-    connect(relay_);
-    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
-    answer_all(at(2), 1152);
-    EXPECT_EQ(paths_.active(kPeer), relay_);
-    EXPECT_TRUE(paths_.rows(kPeer).back().is_narrow);
-}
-
-TEST_F(PeerPathsTest, AWayInUseIsFollowedWhenItShrinksAndWhenItGrows) {  // Rule 8.
-    connect(at(2));
-    for (const std::size_t size : {1392U, 1200U, 1452U}) {
-        paths_.on_quiet(kPeer, now_ += 2s, out_);
-        answer_all(at(2), size);
-        EXPECT_EQ(take<UsePath>().back().packet_max, size);
-    }
-    paths_.on_quiet(kPeer, now_ += 2s, out_);
-    answer_all(at(2), 1152);
-    paths_.suggest(kPeer, std::vector{relay_}, now_, out_);
-    answer(relay_);
-    EXPECT_EQ(take<PathChanged>().at(0).cause, PathCause::narrow);
-}
-
 TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsQuestionWasRepeated) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
@@ -336,36 +215,6 @@ TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsQuestionWasRepeated) {
     out_ = first;
     answer(at(2));
     EXPECT_EQ(paths_.rows(kPeer).back().rtt, 2s);
-}
-
-TEST_F(PeerPathsTest, AKnockGetsAShorterAnswerButNotEveryOne) {  // Rule 12.
-    paths_.knock(at(2), now_, out_);
-    const base::Bytes knock = take<SendProbe>().at(0).datagram;
-    for (int i = 0; i < 100; ++i)
-        EXPECT_EQ(paths_.on_datagram({{}, at(3)}, knock, now_, out_), std::nullopt);
-    const auto answers = take<SendProbe>();
-    ASSERT_EQ(answers.size(), kKnocksAnswered.burst);
-    EXPECT_LT(answers[0].datagram.size(), knock.size());
-    paths_.on_datagram({{}, at(2)}, answers[0].datagram, now_, out_);
-    EXPECT_EQ(out_, PathEffects{KnockAnswered{at(2)}});
-}
-
-// A tunnel carries 1300 bytes. While a larger probe is on its way, QUIC misses a packet.
-TEST_F(PeerPathsTest, AWayThatDropsALargeProbeIsNotTakenForBroken) {
-    connect(relay_);
-    paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
-    now_ += 10ms;
-    answer_all(at(2), 1300);
-    ASSERT_EQ(paths_.active(kPeer), at(2));
-    now_ += 10ms;
-    paths_.on_quiet(kPeer, now_, out_);
-    const PathEffects asked = out_;
-    now_ += 10ms;
-    answer(relay_);
-    out_ = asked;
-    answer(at(2), 1300);
-    pass(100ms);
-    EXPECT_EQ(paths_.active(kPeer), at(2));
 }
 
 TEST_F(PeerPathsTest, AWayThatLosesAFifthOfAllPacketsIsSeldomLeft) {
@@ -536,4 +385,4 @@ TEST_F(PeerPathsTest, ThePeerIsForgottenWithItsLastConnection) {
 }
 
 }  // namespace
-}  // namespace grapevine::paths
+}  // namespace grapevine::paths::peer_paths_testing
