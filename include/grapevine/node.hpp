@@ -35,7 +35,7 @@ struct NodeOptions {
     /// which stands for the bound port. For a forwarded port, or a choice among many addresses.
     std::vector<std::string> advertise{};
     /// Relays ("https://relay.example/"), of which the nearest is kept connected: others reach this node through it
-    /// where no direct way leads to it. None: one that the mesh uses, if there is any.
+    /// where no direct path leads to it. None: one that the mesh uses, if there is any.
     std::vector<std::string> relays{};
     std::filesystem::path relay_ca{};  ///< As EndpointOptions::relay_ca.
     bool serve_relay = false;  ///< Be a relay for others, over TCP at the same port; for a node that everybody reaches.

@@ -32,7 +32,7 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "one of the routers shows each peer another random port, which is being guessed";
         case ObstacleKind::not_guessed:
             return "one of the routers shows each peer another random port, which could not be guessed";
-        case ObstacleKind::narrow: return "the direct way drops packets of 1,200 bytes, which QUIC needs";
+        case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default: return no_answer_from(obstacle.tried);
     }
 }

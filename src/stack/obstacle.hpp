@@ -26,7 +26,7 @@ enum class ObstacleKind : std::uint8_t {
     guessing,       // One of them does. The port is being guessed.
     not_guessed,    // The same, and that was in vain.
     closed,         // None of the addresses at which the peer may be answers.
-    narrow,         // The direct way drops packets of the size that QUIC needs.
+    narrow,         // The direct path drops packets of the size that QUIC needs.
     // It is not reached, and more is known:
     filtered,       // It runs and has no relay, so a NAT or a firewall is in the way.
     relay_silent,   // It runs, and does not answer through its relay either.
