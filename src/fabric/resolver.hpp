@@ -75,6 +75,8 @@ public:
 
     // The fate of a SendQuestion.
     void on_answer(TryId id, const wire::Resolved& resolved, base::TimePoint now, ResolverEffects& out);
+    // The gateway does not admit this node; on_failed() follows for what it was asked.
+    void on_refused(const base::EndpointId& gateway);
     void on_failed(TryId id, base::TimePoint now, ResolverEffects& out);
 
     // A node that an answer named was not reached: answers that name it are asked for anew.

@@ -173,6 +173,13 @@ void Resolver::on_answer(TryId id, const wire::Resolved& resolved, base::TimePoi
     step(key, now, out);
 }
 
+void Resolver::on_refused(const base::EndpointId& gateway) {
+    for (auto& [key, flight] : flights_)
+        for (const Walk& walk : flight.walks)
+            if (std::ranges::count(walk.open, gateway, &Try::gateway) > 0)
+                flight.note(Verdict::refused, "a gateway that asks a closed mesh needs a visitor's ticket of it");
+}
+
 void Resolver::on_failed(TryId id, base::TimePoint now, ResolverEffects& out) {
     const auto known = tries_.find(id);
     if (known == tries_.end()) return;

@@ -330,8 +330,12 @@ void Host::finish_turn() {
     sample_load();
     judge_lag();
     leak_watch_.check();
-    if (load_)  // Of a mesh node.
+    if (load_) {  // Of a mesh node.
         mesh_health_.check(*stack_, health_, now());
+        for (const Socket& socket : sockets_)
+            send_health_.add(*socket.udp);
+        send_health_.judge(stack_->has_neighbor(), health_, now());
+    }
     open_side_sockets();
     const auto sink = [this](const quic::Transmit& batch) { send(batch); };
     int round = 0;

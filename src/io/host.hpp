@@ -28,6 +28,7 @@
 #include "io/loop_share.hpp"
 #include "io/net/interfaces.hpp"
 #include "io/net/port_mapping.hpp"
+#include "io/net/send_health.hpp"
 #include "io/net/side_sockets.hpp"
 #include "io/net/udp_socket.hpp"
 #include "io/relay/node_relays.hpp"
@@ -175,6 +176,7 @@ private:
     LeakWatch leak_watch_;
     telemetry::HealthBoard health_;  // Its news make a turn.
     stack::MeshHealth mesh_health_;
+    SendHealth send_health_;
     base::Rng rng_;
     std::vector<Socket> sockets_;
     SideSockets side_sockets_;

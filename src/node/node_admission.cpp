@@ -279,8 +279,9 @@ base::Status Node::Impl::distrust(const base::EndpointId& authority) {
     return set_policy(std::move(policy));
 }
 
-// Others refuse this node as well, in other meshes and for other reasons: only who is of its own mesh matters here.
+// A refusal in another mesh is the outcome of a lookup. Only one in the own mesh is news of this node's admission.
 void Node::Impl::on_refused(const base::EndpointId& peer, std::string_view text) {
+    if (mesh_->directory.find(peer) == nullptr) mesh_->fabric.resolver().on_refused(peer);
     const auto& seeds = mesh_->config.seeds;
     const bool of_mesh = mesh_->admission.is_introducing(peer) || mesh_->directory.find(peer) != nullptr ||
                          std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });

@@ -38,7 +38,7 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
         peer->seek_wait = config_.seek_first;
     } else if (peer->speaks) {
         Path* active = find(*peer, peer->active);
-        if (active == nullptr || (active != path && (peer->doubted_at || is_better(*path, *active))))
+        if (active == nullptr || (active != path && (peer->doubted_at || replaces(*peer, *path, *active, now))))
             move(id, *peer, *path, PathCause::better, now, out);
         else
             out.push_back(use(id, *active));                       // The new connection joins the others.
@@ -251,6 +251,7 @@ void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
             out.push_back(use(id, *active));
         doubt(peer, now, out);
         peer.seek_wait = config_.seek_first;
+        peer.damping = {};
         if (is_relayed(peer.active)) peer.seek_at = now;
         schedule(id, peer);
     }
@@ -373,11 +374,17 @@ bool PeerPaths::is_better(const Path& path, const Path& than) const {
     return path.rtt + std::max(config_.rtt_gain_min, than.rtt / 5) < than.rtt;
 }
 
+bool PeerPaths::replaces(const Peer& peer, const Path& path, const Path& active, base::TimePoint now) const {
+    if (!is_relayed(peer.active) || peer.damping == base::Duration{}) return is_better(path, active);
+    return is_better(path, active) && now >= peer.moved_at + peer.damping &&
+           path.rtt < active.rtt + config_.patience_max;
+}
+
 void PeerPaths::consider(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     const Path* active = find(peer, peer.active);
     if (path.packet_max == 0) return;
     const PathCause cause = active != nullptr && active->is_narrow ? PathCause::narrow : PathCause::better;
-    if (active == nullptr || is_better(path, *active)) return move(id, peer, path, cause, now, out);
+    if (active == nullptr || replaces(peer, path, *active, now)) return move(id, peer, path, cause, now, out);
     if (peer.doubted_at && path.proven_at >= *peer.doubted_at && now >= *peer.doubted_at + patience(peer))
         move(id, peer, path, PathCause::lost, now, out);
 }
@@ -408,6 +415,12 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
         from->answered_at.reset();
         from->rtt = {};
     }
+    if (!is_relayed(peer.active) && is_relayed(to.route.remote)) {  // Rule 5.
+        const bool was_steady = now - peer.moved_at >= config_.steady_after;
+        peer.damping =
+            was_steady ? base::Duration{} : std::clamp(4 * peer.damping, config_.seek_first, config_.seek_max);
+    }
+    peer.moved_at = now;
     out.push_back(use(id, to));
     out.push_back(PathChanged{id, peer.active, to.route.remote, cause, silence});
     peer.active = to.route.remote;
@@ -416,7 +429,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
     peer.seek_at.reset();
     if (is_relayed(peer.active)) {  // Rule 6.
         peer.seek_wait = config_.seek_first;
-        peer.seek_at = now + peer.seek_wait;
+        peer.seek_at = now + std::max(peer.seek_wait, peer.damping);
     }
     measure(peer, to, now, out);
 }
@@ -452,7 +465,10 @@ void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
             // Rule 9. The ways that are sought may all be closed: that says nothing of the peer.
             Path* active = peer.speaks ? nullptr : find(peer, peer.active);
             if (active != nullptr) ask(peer, *active, now, out);
-            const bool is_repeated = peer.seek_wait > config_.seek_first;
+            const bool is_open = std::ranges::any_of(peer.paths, [&](const Path& path) {
+                return !is_relayed(path.route.remote) && path.answered_at > peer.moved_at;
+            });
+            const bool is_repeated = peer.seek_wait > config_.seek_first && !is_open;
             peer.seek_wait = std::min(peer.seek_wait * 2, config_.seek_max);
             peer.seek_at = now + peer.seek_wait;
             if (!peer.speaks && peer.deaf >= kDeafQuestions)

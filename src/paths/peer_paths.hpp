@@ -12,12 +12,15 @@
 //     sends.
 //  2. Nothing is sent while all is well. The active way is measured by the traffic that it carries, and a relay is kept
 //     open by its own connection.
-//  3. When the transport misses an acknowledgement (on_quiet), the active way is in doubt: it and the spare ones are
-//     asked, it first. If it does not answer within 1.5 round trips (between patience_min and patience_max), the best
-//     one that has answered takes its place.
+//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), the active way is in doubt: it
+//     and the spare ones are asked, it first. If it does not answer within 1.5 round trips (between patience_min and
+//     patience_max), the best one that has answered takes its place.
 //  4. A question over another way says that the peer itself may be in doubt, so we verify ours as well. Without that,
 //     only one direction of a broken way would heal at once.
-//  5. A direct way beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least.
+//  5. A direct way beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
+//     direct path that fails within steady_after is probably poor under load, which probes do not show. Then the relay
+//     is kept for seek_first, and four times as long after each further failure (as RFC 2439 damps routes that flap),
+//     and while the direct path is slower by patience_max.
 //  6. While only a relay leads to a peer, better ways are sought (SeekPaths): at once, then after seek_first, doubling
 //     up to seek_max; and anew when this node is seen elsewhere than before. Two peers that are reached directly are
 //     asked each time where they see us, since a router does not tell when it gets another address. So they are where a
@@ -97,6 +100,7 @@ struct PeerPathsConfig {
     base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // As iroh's.
     base::Duration seek_first = std::chrono::seconds(1);
     base::Duration seek_max = std::chrono::minutes(10);
+    base::Duration steady_after = std::chrono::minutes(1);
 };
 
 struct Route {
@@ -123,7 +127,7 @@ struct UsePath {
 struct SeekPaths {
     base::EndpointId peer;
     bool arranged = false;
-    bool is_repeated = false;  // An arranged search was in vain before.
+    bool is_repeated = false;  // An arranged search was in vain before: no direct path has answered.
     friend bool operator==(const SeekPaths&, const SeekPaths&) = default;
 };
 enum class PathCause : std::uint8_t { better, lost, narrow };
@@ -216,6 +220,8 @@ public:
     // Absent: there is no connection with it.
     [[nodiscard]] std::optional<base::SocketAddr> active(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<PathRow> rows(const base::EndpointId& peer) const;
+    // Rule 5: the relay is kept because a direct path has failed repeatedly.
+    [[nodiscard]] bool is_damped(const base::EndpointId& peer, base::TimePoint now) const;
     // Whether it knows probes: it has sent one.
     [[nodiscard]] bool speaks(const base::EndpointId& peer) const;
     [[nodiscard]] std::size_t size() const { return peers_.size(); }
@@ -263,6 +269,8 @@ private:
         std::optional<base::TimePoint> decide_at;
         std::optional<base::TimePoint> seek_at;
         base::Duration seek_wait{};
+        base::TimePoint moved_at;
+        base::Duration damping{};  // Rule 5: for so long after moved_at, a relay is not left for a better path.
         std::optional<OpenQuestion> open;
         base::TokenBucket hearsay;           // Rule 7.
         std::uint32_t deaf = 0;              // Questions before it ever said something.
@@ -299,6 +307,7 @@ private:
     void decide(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out);
     void move(const base::EndpointId& id, Peer& peer, Path& to, PathCause cause, base::TimePoint now, PathEffects& out);
     [[nodiscard]] bool is_better(const Path& path, const Path& than) const;
+    [[nodiscard]] bool replaces(const Peer& peer, const Path& path, const Path& active, base::TimePoint now) const;
     [[nodiscard]] base::Duration patience(Peer& peer) const;
     void ask_observers(base::TimePoint now, PathEffects& out);
     void schedule(const base::EndpointId& id, Peer& peer);

@@ -88,6 +88,34 @@ TEST_F(PeerPathsTest, AQuietWayIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent)
 }
 
 // The routers of both sides may have other addresses, and only others can see them.
+TEST_F(PeerPathsTest, TheRelayIsKeptLongerEachTimeThatADirectPathFailsSoon) {  // Rule 5.
+    connect(relay_);
+    ask_from(relay_);
+    const auto is_taken = [&] {
+        paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
+        answer_all(at(2));
+        return paths_.active(kPeer) == at(2);
+    };
+    const auto fail_after = [&](base::Duration time) {
+        pass(time);
+        paths_.on_quiet(kPeer, now_, out_);
+        answer(relay_);
+        pass(300ms);
+        ASSERT_EQ(paths_.active(kPeer), relay_);
+    };
+    ASSERT_TRUE(is_taken());
+    for (const base::Duration kept : {1s, 4s, 16s}) {
+        fail_after(5s);
+        pass(kept - 500ms);
+        EXPECT_FALSE(is_taken());
+        pass(1s);
+        ASSERT_TRUE(is_taken());
+    }
+    fail_after(2min);
+    pass(1s);
+    EXPECT_TRUE(is_taken());
+}
+
 TEST_F(PeerPathsTest, WhereADirectWayIsLostOthersAreAskedHowTheySeeUs) {  // Rule 6.
     const base::EndpointId other = id(3);
     const wire::ProbeKeys keys = wire::probe_keys({7}, wire::ProbeSide::dialled);

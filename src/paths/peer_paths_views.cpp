@@ -11,6 +11,11 @@ std::optional<base::SocketAddr> PeerPaths::active(const base::EndpointId& id) co
     return peer == nullptr ? std::nullopt : std::optional(peer->active);
 }
 
+bool PeerPaths::is_damped(const base::EndpointId& id, base::TimePoint now) const {
+    const Peer* peer = peers_.find(id);
+    return peer != nullptr && peer->damping > config_.seek_first && now < peer->moved_at + peer->damping;
+}
+
 bool PeerPaths::speaks(const base::EndpointId& id) const {
     const Peer* peer = peers_.find(id);
     return peer != nullptr && peer->speaks;

@@ -119,6 +119,7 @@ bool Connection::is_flight_full() {
     const std::uint64_t limit = flight_limit_.bytes();
     if (!established_ || bytes_in_flight() < limit || data_in_flight() < limit) return false;
     flight_limit_.on_reached();
+    if (flight_limit_.tells_slow()) shared_.events.push(PeerQuiet{ref_});  // Another path may be faster.
     return true;
 }
 

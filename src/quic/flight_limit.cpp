@@ -12,6 +12,13 @@ void FlightLimit::on_acknowledged(std::uint64_t bytes, base::Duration rtt) {
     may_grow_ -= waited_for;
     const double change = (factor - 1) * static_cast<double>(factor > 1 ? waited_for : bytes);
     bytes_ = static_cast<std::uint64_t>(std::max<double>(kFlightMin, static_cast<double>(bytes_) + change));
+    if (bytes_ < kFlightFirst) slow_bytes_ += bytes;
+}
+
+bool FlightLimit::tells_slow() {
+    if (bytes_ >= kFlightFirst || slow_bytes_ < tell_at_) return false;
+    tell_at_ = 2 * slow_bytes_ + kFlightMin;
+    return true;
 }
 
 }  // namespace grapevine::quic

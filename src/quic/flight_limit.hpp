@@ -31,13 +31,18 @@ public:
     void on_acknowledged(std::uint64_t bytes, base::Duration rtt);
     // How many bytes may be in flight before no more data is sent.
     [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+    // Whether the path carries less than kFlightFirst in the target time, and it is time to say so: at first, and then
+    // whenever twice as much has been sent on it. What follows costs the path a few probes.
+    [[nodiscard]] bool tells_slow();
     // Data had to wait for that.
     void on_reached() { may_grow_ = bytes_; }
 
 private:
     base::Duration rtt_min_ = kFlightRttMax;
     std::uint64_t bytes_ = kFlightFirst;
-    std::uint64_t may_grow_ = 0;  // What was in flight when data last had to wait, and is not acknowledged yet.
+    std::uint64_t may_grow_ = 0;    // What was in flight when data last had to wait, and is not acknowledged yet.
+    std::uint64_t slow_bytes_ = 0;  // Acknowledged while the path was slow.
+    std::uint64_t tell_at_ = 0;     // Of these.
 };
 
 }  // namespace grapevine::quic

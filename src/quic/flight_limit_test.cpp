@@ -45,6 +45,19 @@ TEST(FlightLimit, KeepsTheQueueOfASlowLinkShort) {
     }
 }
 
+TEST(FlightLimit, TellsOfASlowPathEverMoreSeldom) {
+    FlightLimit limit;
+    limit.on_acknowledged(30, 20ms);
+    EXPECT_FALSE(limit.tells_slow());
+    int told = 0;
+    for (int trip = 0; trip < 300; ++trip) {  // A megabyte.
+        fill(limit, 20ms + queue_of(limit));
+        told += limit.tells_slow() ? 1 : 0;
+    }
+    EXPECT_GE(told, 5);
+    EXPECT_LE(told, 9);
+}
+
 TEST(FlightLimit, DoesNotKeepAQueueThatWasThereBefore) {
     FlightLimit limit;
     fill(limit, 3s);

@@ -158,7 +158,7 @@ struct PathChanged {  // The peer's address moved and was validated.
 };
 // An acknowledgement is overdue by a probe timeout (RFC 9002 section 6.2): a packet was lost, or the path is dead. Said
 // at each timeout until the peer is heard. Also if the peer is heard, but acknowledges no data: the path may drop
-// large packets only.
+// large packets only. And now and then on a path that is slow (flight_limit.hpp).
 struct PeerQuiet {
     ConnectionRef connection;
 };

@@ -128,7 +128,8 @@ std::optional<RelayClientEvent> RelayClient::take_greeting(const wire::RelayFram
     if (const auto* denied = std::get_if<wire::RelayDenied>(&frame)) {
         std::string why = "denies access: " + base::printable(denied->reason, kReasonMax);
         if (version_ == wire::RelayVersion::v3 && denied->reason.find("signature") != std::string_view::npos)
-            why += "; start the relay with --url " + base::printable(canonical_url_, kReasonMax);
+            why += "; start the relay with --url " + base::printable(canonical_url_, kReasonMax) +
+                   ", or a node that serves it with --advertise";
         return refused(std::move(why));
     }
     if (!std::holds_alternative<wire::RelayConfirmed>(frame)) return fail("sends something before it accepted us");

@@ -41,8 +41,8 @@ protected:
             [&] { return cluster_.converged({0, 1, 2}) && cluster_.converged({3, 4}) && knows_mesh2(); }, 10s));
     }
 
-    bool knows_mesh2() {
-        const auto rows = cluster_.stack(0).node().meshes(cluster_.now());
+    bool knows_mesh2(std::size_t gateway = 0) {
+        const auto rows = cluster_.stack(gateway).node().meshes(cluster_.now());
         return std::any_of(rows.begin(), rows.end(), [](const auto& row) { return row.mesh == "mesh2"; });
     }
 
@@ -87,6 +87,15 @@ TEST_F(ClosedFabric, WithoutATicketNothingIsDelivered) {
     EXPECT_NE(ending, Ending::acknowledged);
     EXPECT_TRUE(handled_.empty());
     EXPECT_GT(cluster_.figure(4, "admission.denied.no_ticket") + cluster_.figure(3, "admission.denied.no_ticket"), 0U);
+}
+
+TEST_F(ClosedFabric, AGatewayWithoutATicketIsToldThatItIsRefused) {
+    cluster_.add("mesh3", "gateway", {}, [&](Config& config, const base::EndpointId&) {
+        config.mesh->fabric_seeds = {cluster_.stack(0).addr()};
+    });
+    cluster_.add("mesh3", "compute", {5});
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({5, 6}) && knows_mesh2(5); }, 30s));
+    EXPECT_EQ(send(6, "mesh2.broker"), Ending::refused);
 }
 
 TEST_F(ClosedFabric, ItsMembersReachAnOpenMeshAndEachOther) {

@@ -23,7 +23,9 @@ std::string no_answer_from(const std::vector<std::string>& tried) {
 
 std::string why_relayed(const Obstacle& obstacle) {
     switch (obstacle.kind) {
-        case ObstacleKind::no_udp: return "nobody reaches this node directly, so its network seems to block UDP";
+        case ObstacleKind::no_udp:
+            return "the node that tells this reaches nobody directly, so its network blocks UDP, or those of all its "
+                   "peers do";
         case ObstacleKind::other_program:
             return "the other side does not look for a direct way, as other programs and old releases";
         case ObstacleKind::random_ports:
@@ -32,6 +34,7 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "one of the routers shows each peer another random port, which is being guessed";
         case ObstacleKind::not_guessed:
             return "one of the routers shows each peer another random port, which could not be guessed";
+        case ObstacleKind::poor: return "the direct path has failed under load, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default: return no_answer_from(obstacle.tried);
     }
@@ -40,9 +43,9 @@ std::string why_relayed(const Obstacle& obstacle) {
 }  // namespace
 
 std::string_view name(ObstacleKind kind) {
-    static constexpr std::array<std::string_view, 15> kNames{
-        "none",   "no_relay", "silent",   "no_udp",       "other_program", "random_ports",  "guessing",  "not_guessed",
-        "closed", "narrow",   "filtered", "relay_silent", "other_version", "other_network", "too_narrow"};
+    static constexpr std::array<std::string_view, 16> kNames{
+        "none",   "no_relay", "silent", "no_udp",   "other_program", "random_ports",  "guessing",      "not_guessed",
+        "closed", "poor",     "narrow", "filtered", "relay_silent",  "other_version", "other_network", "too_narrow"};
     const auto index = static_cast<std::size_t>(kind);
     return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -77,7 +80,7 @@ std::string cause_of(ObstacleKind kind) {
             return "it has only private addresses: if it runs, a NAT or a firewall may be in between";
         case ObstacleKind::too_narrow:
             return "it answers small datagrams only, so the path seems to drop packets of 1,200 bytes, which QUIC "
-                   "needs";
+                   "needs, or to lose most packets";
         default: return {};
     }
 }

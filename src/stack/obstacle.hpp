@@ -26,6 +26,7 @@ enum class ObstacleKind : std::uint8_t {
     guessing,       // One of them does. The port is being guessed.
     not_guessed,    // The same, and that was in vain.
     closed,         // None of the addresses at which the peer may be answers.
+    poor,           // The direct path failed soon after it was taken, and is avoided for a while.
     narrow,         // The direct path drops packets of the size that QUIC needs.
     // It is not reached, and more is known:
     filtered,       // It runs and has no relay, so a NAT or a firewall is in the way.

@@ -5,6 +5,7 @@
 
 #include "base/encoding.hpp"
 #include "paths/likelihood.hpp"
+#include "quic/flight_limit.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -19,7 +20,9 @@ std::string words_for(delivery::Ending ending) {
         case no_such_node:
             return "no such node is known: it does not run, or a firewall or a broken network cuts it off";
         case ambiguous: return "the name fits several nodes";
-        case refused: return "the receiver does not admit this node, or has no handler";
+        case refused:
+            return "the receiver has no handler, or does not admit this node: to reach another mesh that is closed, "
+                   "this node and the gateways of its mesh need visitors' tickets";
         case peer_busy: return "the receiver is too busy";
         case in_doubt: return "the receiver ends before it answers";
         case unreachable:
@@ -34,7 +37,13 @@ std::string likely_cause(const Stack& stack, const FailingName& failing, base::T
     Why why = stack.why(failing.name, now);
     if (!why.fits.empty()) why = stack.why(why.fits.front().hex(), now);
     const std::string obstacle = is_relayed(why.obstacle.kind) ? "" : text_of(why.obstacle);
-    return obstacle.empty() ? words_for(failing.ending) : obstacle;
+    if (!obstacle.empty()) return obstacle;
+    for (const WhyConnection& connection : why.connections)
+        if (failing.ending == delivery::Ending::deadline && connection.seen.up &&
+            connection.rtt > quic::kFlightQueueing)
+            return "a round trip takes " + std::to_string(connection.rtt / std::chrono::milliseconds(1)) +
+                   " ms, so the path is slow or full: large messages need a longer timeout";
+    return words_for(failing.ending);
 }
 
 // Rule 2; empty if there is no evidence.

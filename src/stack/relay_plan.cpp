@@ -102,6 +102,10 @@ void RelayPlan::refresh(base::TimePoint now) {
     std::vector<wire::RelayUrl> urls;
     for (const node::KnownRelay& relay : learned_)
         urls.push_back(relay.url);
+    if (urls.empty() && links_.empty() && !stack_.has_neighbor())
+        for (const paths::SeedStanding& seed : stack_.node().seeds())
+            for (const wire::TransportAddr& addr : seed.addr.addrs)
+                if (const auto* url = std::get_if<wire::RelayUrl>(&addr)) add_url(urls, *url);
     for (const wire::RelayUrl& url : paths::one_version_of(std::move(urls), stack_.node().address_book().family()))
         add_url(links_, link_of(url));
     announce(now);

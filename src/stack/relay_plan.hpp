@@ -9,7 +9,7 @@
 //     that knows none has no connection, no timer and no memory for it.
 //  2. The candidates are the relay that the node serves, and those that its user named; if none was named, those that
 //     members use. A gateway also takes those of other meshes, unless a member serves one and the gateway is not behind
-//     a NAT. So one relay is enough for a fabric.
+//     a NAT. So one relay is enough for a fabric. A node that has no other and has not joined takes those of its seeds.
 //  3. A relay is announced while it is connected, so one that is gone is soon forgotten by the mesh. One that was named
 //     or is served is announced from the start, so that the first ticket has it. A node that may depend on a relay goes
 //     on trying its last candidates when no others are known.

@@ -218,8 +218,8 @@ void Stack::Impl::help_unanswered() {
     }
 }
 
-// A knock tells whether small datagrams get through. A peer that is known only by an address may wait at one of this
-// node's relays, and a seed may serve one at that address.
+// A knock tells whether small datagrams get through. The peer may wait at one of this node's relays, though it
+// names others or none. A seed that names none may serve one at its address.
 void Stack::Impl::try_harder(const base::EndpointId& peer) {
     if (node_.lateness(now_)) return;                // Then all dials are slow.
     peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.
@@ -231,14 +231,13 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
     known.resize(std::min(known.size(), kKnocksMax));
     for (const base::SocketAddr& addr : known)
         peer_paths_.knock(addr, now_, wants_.paths);
-    if (node_.is_member(peer)) return;
-    for (const fabric::CacheRow& row : node_.cache(now_))
-        if (row.id == peer) return peer_history_.found_elsewhere(peer, row.member);
-    if (has_relay) return;
+    if (!node_.is_member(peer))
+        for (const fabric::CacheRow& row : node_.cache(now_))
+            if (row.id == peer) peer_history_.found_elsewhere(peer, row.member);
     std::vector<wire::RelayUrl> relays;
     for (const wire::TransportAddr& own : node_.announced())
         if (const auto* relay = std::get_if<wire::RelayUrl>(&own)) relays.push_back(*relay);
-    if (relays.empty() && node_.is_seed(peer))
+    if (relays.empty() && !has_relay && node_.is_seed(peer))
         std::ranges::transform(known, std::back_inserter(relays), paths::relay_at);
     std::vector<base::SocketAddr> more;
     for (const wire::RelayUrl& relay : paths::one_version_of(std::move(relays), node_.address_book().family()))

@@ -212,6 +212,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     const auto is_heard = [](const WhyConnection& row) { return row.seen.up && row.silence < kQuietMax; };
     if (is_silent && std::ranges::none_of(why.connections, is_heard)) return silent;
     if (!paths::is_relayed(*active)) return {};
+    if (peer_paths_.is_damped(id, now)) return {ObstacleKind::poor, {}};
     if (node_.observed().all().empty()) return {ObstacleKind::no_udp, {}};
     if (!peer_paths_.speaks(id)) return {ObstacleKind::other_program, {}};
     if (why.guess && why.guess->state == paths::GuessState::hopeless) return {ObstacleKind::random_ports, {}};

@@ -13,6 +13,7 @@ std::string_view name(HealthCode code) {
         case HealthCode::no_relay: return "no_relay";
         case HealthCode::delivery_failing: return "delivery_failing";
         case HealthCode::not_reachable: return "not_reachable";
+        case HealthCode::cannot_send: return "cannot_send";
         case HealthCode::fabric_cut_off: return "fabric_cut_off";
         case HealthCode::duplicate_key: return "duplicate_key";
         case HealthCode::law_broken: return "law_broken";

@@ -23,6 +23,7 @@ enum class HealthCode : std::uint8_t {
     no_relay,             // Members cannot be reached, for want of a relay.
     delivery_failing,     // Subject: the name that is addressed.
     not_reachable,        // Nobody outside reaches the node, or the relay that it serves.
+    cannot_send,          // The kernel refuses all datagrams.
     fabric_cut_off,       // A gateway reaches no other mesh.
     duplicate_key,        // Another running node has this node's key.
     law_broken,           // Subject: the kind of the ledger.

@@ -57,8 +57,9 @@ std::string lasted_text(base::Duration duration) {
 }
 
 std::string_view health_state(const Host& host) {
-    if (const auto worst = host.health().worst()) return telemetry::name(*worst);
-    return host.footing() == stack::Footing::joining ? "joining" : "healthy";
+    const auto worst = host.health().worst();
+    if (host.footing() == stack::Footing::joining && worst != telemetry::Severity::critical) return "joining";
+    return worst ? telemetry::name(*worst) : "healthy";
 }
 
 std::string health_line(const Host& host) {

@@ -15,7 +15,8 @@ namespace grapevine::io {
 
 // "45 s", "3 min", "5 h".
 std::string lasted_text(base::Duration duration);
-// The severity of the worst issue; without any "healthy", or "joining" while the node still looks for its mesh.
+// The severity of the worst issue; without any "healthy". "joining" while the node still looks for its mesh, unless an
+// issue is critical: a warning must not make it seem ready.
 std::string_view health_state(const Host& host);
 // One line: "healthy, 5 neighbours", or what the worst issue says, and how many more there are.
 std::string health_line(const Host& host);

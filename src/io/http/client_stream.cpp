@@ -113,6 +113,7 @@ std::string ClientStream::dial(const base::SocketAddr& address) {
     if (!fd_.valid()) return errno_text(errno);
     const int on = 1;
     ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (has_small_segments_) ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_MAXSEG, &kSmallSegment, sizeof kSmallSegment);
     if (::connect(fd_.get(), native.get(), native.length) != 0 && errno != EINPROGRESS) return errno_text(errno);
     const auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
     if (!watch) return watch.error().message;

@@ -55,6 +55,9 @@ public:
     [[nodiscard]] std::unique_ptr<ClientStream> to_same_server(Listener listener) const;
 
     void open(base::TimePoint deadline, std::optional<Proxy> proxy = std::nullopt);
+    // For later connections, after one was lost: the path may drop large packets without an ICMP error (RFC
+    // 2923 section 2.1), which Linux does not find out by default. It holds in both directions.
+    void use_small_segments() { has_small_segments_ = true; }
     void close();
     [[nodiscard]] bool is_open() const { return state_ == State::open; }
     // The machine does not have the address any more from which it connects: nothing will come of it, and TCP would
@@ -77,6 +80,7 @@ public:
 
 private:
     enum class State : std::uint8_t { closed, resolving, connecting, tunnelling, handshaking, open };
+    static constexpr int kSmallSegment = 1024;  // Bytes; as RFC 4821 section 7.2 suggests.
 
     void on_addresses(base::Result<std::vector<base::SocketAddr>> addresses);
     void try_next_address();
@@ -99,6 +103,7 @@ private:
     State state_ = State::closed;
     base::TimePoint deadline_;
     std::optional<Proxy> proxy_;
+    bool has_small_segments_ = false;
     std::string to_proxy_, from_proxy_;  // While tunnelling: what is left of the request, and the answer so far.
     std::vector<base::SocketAddr> addresses_;
     std::size_t next_address_ = 0;

@@ -88,6 +88,7 @@ public:
     // Where it is bound: local(), but after move_to().
     [[nodiscard]] const base::SocketAddr& bound() const { return bound_; }
     [[nodiscard]] const UdpCounters& counters() const { return counters_; }
+    [[nodiscard]] int send_error() const { return send_error_; }  // The errno of the last refused send.
     [[nodiscard]] const UdpFeatures& features() const { return features_; }
     // From now on sends one by one, as where the kernel has no GSO.
     void disable_gso() { features_.gso = false; }

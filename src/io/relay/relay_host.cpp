@@ -177,7 +177,8 @@ void RelayHost::advise() {
     if (is_due(about_url_, server_.counters().wrong_signatures))
         warn(
             "a client has signed a URL that this relay does not know as its own, as happens behind a reverse proxy or "
-            "a forwarded port: give `grapevine relay` each URL that clients use with --url");
+            "a forwarded port: give `grapevine relay` each URL that clients use with --url, or a node with "
+            "--serve-relay its public address with --advertise");
     if (is_due(about_upgrade_, server_.counters().lost_upgrades))
         warn("a client's request came without its header Upgrade: " + std::string(relay::kPassUpgrade));
     // That the certificate has expired is in the log already.

@@ -132,6 +132,7 @@ void RelayLink::connect() {
 }
 
 void RelayLink::on_not_opened(HttpError error) {
+    if (error.failure == HttpFailure::timeout) stream_.use_small_segments();
     const bool is_refusal = error.failure == HttpFailure::tls || error.failure == HttpFailure::proxy;
     fail(std::move(error.message), is_refusal ? Failure::refused : Failure::away);
 }
@@ -277,6 +278,7 @@ void RelayLink::note_failure(std::string why, base::Duration silence) {
 }
 
 void RelayLink::fail(std::string why, Failure failure, base::Duration silence) {
+    if (client_ && failure == Failure::away && !restart_pause_) stream_.use_small_segments();
     note_failure(std::move(why), silence);
     // Not before: a relay that accepts us and ends at once is as bad as one that does not.
     if (state_ == RelayLinkState::connected && runtime_.now() - since_ >= kStableAfter) backoff_.reset();

@@ -207,7 +207,7 @@ void RelayLinks::choose() {
     const relay::HomeChoice choice = relay::choose_home(views, home);
     for (std::size_t i = 0; i < candidates_.size(); ++i) {
         Candidate& candidate = candidates_[i];
-        const bool keep = std::find(choice.keep.begin(), choice.keep.end(), i) != choice.keep.end();
+        const bool keep = std::ranges::count(choice.keep, i) > 0 || trust_.is_named(candidate.url);  // Rule 1.
         if (keep == candidate.kept) continue;
         RelayLink* link = keep ? find_or_make(candidate.url) : find(candidate.url);
         if (link == nullptr && keep) continue;  // Room is being made.

@@ -5,7 +5,8 @@
 //
 // Rules
 //  1. relay/home_relay.hpp says which relay is home. Latency is measured by GET /ping, with more candidates than are
-//     kept, and by the pings of the connections.
+//     kept, and by the pings of the connections. Relays that the user named stay connected in any case: a peer may
+//     reach only one of them.
 //  2. send() never waits. What it takes is written at the end of the turn, and datagrams of a turn go together.
 //  3. At most kLinksMax relays have a connection or want one. Beyond that, the least recently used one that is not kept
 //     makes room, or the datagrams are dropped and counted.

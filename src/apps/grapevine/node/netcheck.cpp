@@ -40,7 +40,7 @@ std::string udp_text(const object& answer) {
     const std::uint64_t direct = number_in(*peers, "ipv4") + number_in(*peers, "ipv6");
     const std::uint64_t relayed = number_in(*peers, "relayed");
     if (direct + relayed == 0) return "unknown: there are no neighbours to try it with";
-    if (direct == 0) return "no: only a relay leads to " + neighbours(relayed);
+    if (direct == 0) return "no: only a relay leads to " + neighbours(relayed) + "; it is blocked here or there";
     return "yes: " + neighbours(direct) + " directly, " + std::to_string(relayed) + " through a relay";
 }
 
