@@ -92,6 +92,7 @@ TEST_F(PeerPathsTest, TheRelayIsKeptLongerEachTimeThatADirectPathFailsSoon) {  /
     connect(relay_);
     ask_from(relay_);
     const auto is_taken = [&] {
+        out_.clear();
         paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
         answer_all(at(2));
         return paths_.active(kPeer) == at(2);
@@ -251,7 +252,7 @@ TEST_F(PeerPathsTest, AWayThatLosesAFifthOfAllPacketsIsSeldomLeft) {
     paths_.suggest(kPeer, std::vector{relay_}, now_, out_);
     std::size_t left = 0;
     for (int i = 0; i < 300; ++i) {
-        now_ += 1s;
+        now_ += 1min;  // No damping (rule 5).
         out_.clear();
         paths_.on_quiet(kPeer, now_, out_);
         const PathEffects asked = out_;

@@ -244,7 +244,7 @@ private:
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
     [[nodiscard]] std::uint64_t data_in_flight() const;  // Bytes of streams.
-    [[nodiscard]] bool is_flight_full();
+    [[nodiscard]] bool is_flight_full(base::TimePoint now);
     void note_stall(base::TimePoint now);
     void restart_dial(base::TimePoint now);
 
@@ -295,7 +295,8 @@ private:
 
     // Writing.
     bool write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also);
-    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, Destination& destination);
+    ngtcp2_ssize write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
+                              Destination& destination);
     ngtcp2_ssize write_datagram(std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,
                                 ngtcp2_pkt_info* info);
     ngtcp2_ssize write_stream_frame(Stream* stream, std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,

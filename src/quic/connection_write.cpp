@@ -115,9 +115,11 @@ std::uint64_t Connection::data_in_flight() const {
 }
 
 // ngtcp2's count is the cheaper one, but may include lost probes for ever (end_if_stuck).
-bool Connection::is_flight_full() {
+bool Connection::is_flight_full(base::TimePoint now) {
+    const std::uint64_t in_flight = bytes_in_flight();
+    flight_limit_.on_sending(in_flight, now);
     const std::uint64_t limit = flight_limit_.bytes();
-    if (!established_ || bytes_in_flight() < limit || data_in_flight() < limit) return false;
+    if (!established_ || in_flight < limit || data_in_flight() < limit) return false;
     flight_limit_.on_reached();
     if (flight_limit_.tells_slow()) shared_.events.push(PeerQuiet{ref_});  // Another path may be faster.
     return true;
@@ -197,7 +199,7 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
         std::span<std::uint8_t> room = batch.room();
         if (steering_ || is_narrow_)
             room = room.first(std::min(room.size(), steering_ ? steering_->packet_max : kInitialBytesMin));
-        const ngtcp2_ssize bytes = write_packet(room, ts, to);
+        const ngtcp2_ssize bytes = write_packet(room, ts, now, to);
         if (bytes < 0) {
             fail(static_cast<int>(bytes), now);
             return false;
@@ -215,11 +217,12 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
 }
 
 // One packet, filled from datagrams first, then from the streams in turn. 0: nothing to send or not allowed now.
-ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, Destination& to) {
+ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
+                                      Destination& to) {
     ngtcp2_path_storage path;
     ngtcp2_path_storage_zero(&path);
     ngtcp2_pkt_info info{};
-    const bool must_wait = early_data_must_wait() || (streams_.any_ready() && is_flight_full());
+    const bool must_wait = early_data_must_wait() || (streams_.any_ready() && is_flight_full(now));
     for (;;) {
         ngtcp2_ssize rv = 0;
         Stream* stream = nullptr;

@@ -9,7 +9,7 @@
 // The target is the shortest round trip plus kFlightQueueing. In each round trip the limit is multiplied by the target
 // divided by the measured round trip, and at most doubled, as in FAST TCP (Wei and others, 2006). No rate is measured,
 // so acknowledgements that come in bursts, as they do through a relay, do not mislead it. It grows only while data has
-// to wait for it.
+// to wait for it. After a pause it begins again, as TCP does (RFC 5681 section 4.1): the link may be slower by now.
 
 #include <cstdint>
 
@@ -24,11 +24,15 @@ inline constexpr base::Duration kFlightQueueing = base::Duration(std::chrono::mi
 // The round trip by a geostationary satellite. Anything longer is taken for a queue that was there before the
 // connection began. Without this bound, the connection would keep that queue full, and never see a shorter round trip.
 inline constexpr base::Duration kFlightRttMax = base::Duration(std::chrono::milliseconds(700));
+// With a round trip, the pause after which the limit begins again: the shortest retransmission timeout of Linux's TCP.
+inline constexpr base::Duration kFlightPause = base::Duration(std::chrono::milliseconds(200));
 
 class FlightLimit {
 public:
     // `rtt`: the newest sample.
     void on_acknowledged(std::uint64_t bytes, base::Duration rtt);
+    // Before more data is sent.
+    void on_sending(std::uint64_t in_flight, base::TimePoint now);
     // How many bytes may be in flight before no more data is sent.
     [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
     // Whether the path carries less than kFlightFirst in the target time, and it is time to say so: at first, and then
@@ -38,6 +42,8 @@ public:
     void on_reached() { may_grow_ = bytes_; }
 
 private:
+    base::TimePoint used_at_;  // When kFlightFirst or more was in flight last.
+    base::Duration rtt_{};
     base::Duration rtt_min_ = kFlightRttMax;
     std::uint64_t bytes_ = kFlightFirst;
     std::uint64_t may_grow_ = 0;    // What was in flight when data last had to wait, and is not acknowledged yet.

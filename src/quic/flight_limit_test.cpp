@@ -29,6 +29,17 @@ TEST(FlightLimit, DoublesWithEachRoundTripWhileDataWaits) {
     EXPECT_EQ(limit.bytes(), kFlightFirst << 10);
 }
 
+TEST(FlightLimit, BeginsAgainAfterAPause) {
+    FlightLimit limit;
+    const base::TimePoint now = base::TimePoint{} + 100s;
+    limit.on_sending(kFlightFirst, now);
+    fill(limit, 200ms);
+    limit.on_sending(0, now + 300ms);
+    EXPECT_EQ(limit.bytes(), 2 * kFlightFirst);
+    limit.on_sending(0, now + 500ms);
+    EXPECT_EQ(limit.bytes(), kFlightFirst);
+}
+
 TEST(FlightLimit, GrowsOnAPathByASatellite) {
     FlightLimit limit;
     for (int trip = 0; trip < 12; ++trip)
