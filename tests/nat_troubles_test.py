@@ -61,7 +61,7 @@ def a_slow_direct_path_is_left_for_a_fast_relay(_):
 
         def keeps_off_it():  # There, a request would take 15 s.
             sent = a.run("request", b.name, "-", "--timeout", "14s", stdin=b"0" * 60_000)
-            return sent.returncode == 0 and b"failed under load" in a.run("why", b.name).stdout
+            return sent.returncode == 0 and b"failed repeatedly" in a.run("why", b.name).stdout
         cli.wait_until(keeps_off_it, 3 * SECONDS, "it stays with the relay", 500)
 
 

@@ -7,7 +7,7 @@
 // Rules
 //  1. One word a peer is kept for each of its ports and IP versions, the newest, while it is connected; at most
 //     kObserversMax, the oldest go.
-//     Words are hearsay: the IP address that most of them name counts, and of equally many the one that was
+//     None is verified: the IP address that most of them name counts, and of equally many the one that was
 //     named last. So they are few: when the router gets another address, old words are soon outvoted.
 //     A peer in the same private network sees an address of that network, which says nothing of the NAT in front of it.
 //     Such a word counts only where there is no other, and it is the first to go.

@@ -17,7 +17,7 @@
 //     patience_max), the best one that has answered takes its place.
 //  4. A question over another way says that the peer itself may be in doubt, so we verify ours as well. Without that,
 //     only one direction of a broken way would heal at once.
-//  5. A direct way beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
+//  5. A direct path beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
 //     direct path that fails within steady_after is probably poor under load, which probes do not show. Then the relay
 //     is kept for seek_first, and four times as long after each further failure (as RFC 2439 damps routes that flap),
 //     and while the direct path is slower by patience_max.

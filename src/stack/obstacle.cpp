@@ -34,7 +34,7 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "one of the routers shows each peer another random port, which is being guessed";
         case ObstacleKind::not_guessed:
             return "one of the routers shows each peer another random port, which could not be guessed";
-        case ObstacleKind::poor: return "the direct path has failed under load, and is tried again later";
+        case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default: return no_answer_from(obstacle.tried);
     }
