@@ -41,6 +41,13 @@ TEST(Reach, TheLawsHoldInAHundredNetworks) {
             << "grapevine sim reach --seed " << seed;
 }
 
+// A slow relay, a restarted gateway, another IP version behind a silent relay, a member that was declared dead.
+TEST(Reach, ACauseIsNamedSoonAfterAChange) {
+    for (const std::uint64_t seed : {1463U, 1476U, 1672U, 2076U})
+        EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
+            << "grapevine sim reach --seed " << seed;
+}
+
 TEST(Reach, AWholeMeshBehindOneRouterIsReached) {
     expect_all_through({.meshes = Meshes::two,
                         .router_b = Router::home,

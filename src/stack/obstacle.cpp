@@ -36,16 +36,17 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "one of the routers shows each peer another random port, which could not be guessed";
         case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
-        default: return no_answer_from(obstacle.tried);
+        default: return "a NAT or a firewall drops UDP between the two; " + no_answer_from(obstacle.tried);
     }
 }
 
 }  // namespace
 
 std::string_view name(ObstacleKind kind) {
-    static constexpr std::array<std::string_view, 16> kNames{
-        "none",   "no_relay", "silent", "no_udp",   "other_program", "random_ports",  "guessing",      "not_guessed",
-        "closed", "poor",     "narrow", "filtered", "relay_silent",  "other_version", "other_network", "too_narrow"};
+    static constexpr std::array<std::string_view, 17> kNames{
+        "none",         "no_relay",      "silent",        "no_udp",     "other_program", "random_ports",
+        "guessing",     "not_guessed",   "closed",        "poor",       "narrow",        "filtered",
+        "relay_silent", "other_version", "other_network", "too_narrow", "fell_silent"};
     const auto index = static_cast<std::size_t>(kind);
     return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -81,6 +82,7 @@ std::string cause_of(ObstacleKind kind) {
         case ObstacleKind::too_narrow:
             return "it answers small datagrams only, so the path seems to drop packets of 1,200 bytes, which QUIC "
                    "needs, or to lose most packets";
+        case ObstacleKind::fell_silent: return "if it still runs, a firewall or a broken network is in between";
         default: return {};
     }
 }

@@ -34,6 +34,7 @@ enum class ObstacleKind : std::uint8_t {
     other_version,  // It has only addresses of an IP version that this machine lacks.
     other_network,  // It has only private addresses, and this machine is not in their networks.
     too_narrow,     // It answers small datagrams, but no handshake.
+    fell_silent,    // It was removed from the directory for its silence, and its host has refused no dial.
 };
 std::string_view name(ObstacleKind kind);
 // The peer is reached, but only through a relay.

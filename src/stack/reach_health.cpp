@@ -16,7 +16,8 @@ std::string words_for(delivery::Ending ending) {
     using enum delivery::Ending;
     switch (ending) {
         case unknown_mesh:
-            return "no gateway of that mesh is known: it does not run, or the gateways do not reach each other";
+            return "no gateway of that mesh is known: it does not run, or a firewall is between the gateways, whose "
+                   "health says more";
         case no_such_node:
             return "no such node is known: it does not run, or a firewall or a broken network cuts it off";
         case ambiguous: return "the name fits several nodes";

@@ -52,6 +52,16 @@ std::vector<std::string> unanswered(const Why& why, const paths::RelayAddrs& rel
     return texts;
 }
 
+bool was_refused(const History& history) {
+    return std::ranges::count(history.tried, AddressFate::nobody_listens, &TriedAddress::fate) > 0;
+}
+
+Obstacle obstacle_to_former_member(const History& history) {
+    const HistoryEvent* end = last_end(history);
+    const bool was_silent = end != nullptr && (end->kind == HistoryKind::died || end->kind == HistoryKind::stale);
+    return {was_silent && !was_refused(history) ? ObstacleKind::fell_silent : ObstacleKind::none, {}};
+}
+
 bool has_relay(const std::vector<WhyAddress>& addresses) {
     return std::any_of(addresses.begin(), addresses.end(), [](const WhyAddress& address) {
         return std::holds_alternative<wire::RelayUrl>(address.candidate.addr);
@@ -178,27 +188,29 @@ bool Stack::Impl::knows_relay() const {
 }
 
 Obstacle Stack::Impl::obstacle_to_dials(const Why& why, base::TimePoint now) const {
-    const auto addrs = node_.addresses(*why.id, now);
+    auto addrs = node_.addresses(*why.id, now);
     Obstacle out{obstacle_of(addrs, why.history ? &*why.history : nullptr, node_.address_book().own()),
                  unanswered(why, node_.relay_addrs(), now)};
     if (out.tried.empty()) return {};
-    const auto is_refused = [](const TriedAddress& tried) { return tried.fate == AddressFate::nobody_listens; };
-    const bool is_elsewhere =
-        !why.history->name_elsewhere.empty() && std::ranges::none_of(why.history->tried, is_refused);
+    const bool is_elsewhere = !why.history->name_elsewhere.empty() && !was_refused(*why.history);
     const bool is_alive = why.row ? why.row->suspected_by.empty() : is_elsewhere;
     const bool is_vague = out.kind == ObstacleKind::silent || out.kind == ObstacleKind::other_network;
     if (!is_alive || !is_vague) return out;
-    if (has_relay(why.addresses))
+    std::erase_if(addrs, [](const auto& one) { return std::holds_alternative<wire::RelayUrl>(one.addr); });
+    if (obstacle_of(addrs, nullptr, node_.address_book().own()) == ObstacleKind::other_version)
+        out.kind = ObstacleKind::other_version;
+    else if (has_relay(why.addresses))
         out.kind = ObstacleKind::relay_silent;
     else if (why.row && node_.observed().is_behind_nat() && !knows_relay())
         out.kind = ObstacleKind::no_relay;
-    else if (std::ranges::none_of(why.history->tried, is_refused))
+    else if (!was_refused(*why.history))
         out.kind = ObstacleKind::filtered;
     return out;
 }
 
 Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const {
-    if (why.acquaintance == Acquaintance::self || why.acquaintance == Acquaintance::gone) return {};
+    if (why.acquaintance == Acquaintance::self) return {};
+    if (why.acquaintance == Acquaintance::gone) return obstacle_to_former_member(*why.history);
     const auto active = peer_paths_.active(id);
     if (!active) return obstacle_to_dials(why, now);
     Obstacle silent{has_relay(why.addresses) ? ObstacleKind::relay_silent : ObstacleKind::filtered, {}};
