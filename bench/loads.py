@@ -38,7 +38,7 @@ class LoadLab(meshes.Lab):
         return node.data_dir.with_suffix('.handled')
 
     def words_of(self, node, seeds):
-        words = [str(self.bin_dir / node.type)]
+        words = [str(self.bin_dir / 'grapevine'), 'node', '--type', node.type]
         if node.type == 'broker':
             words = [str(self.bin_dir / 'grapevine'), 'serve', '--type', 'broker', '--count',
                      str(self.record_of(node)), *self.serve, *self.serve_more.get(node.data_dir, ())]

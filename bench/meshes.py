@@ -123,8 +123,8 @@ class Lab:
 
     def words_of(self, node, seeds):
         """The command line of a node."""
-        words = [str(self.bin_dir / node.type), '--mesh', node.mesh, '--bind', '127.0.0.1:0', '--data-dir',
-                 str(node.data_dir)]
+        words = [str(self.bin_dir / 'grapevine'), 'node', '--type', node.type, '--mesh', node.mesh, '--bind',
+                 '127.0.0.1:0', '--data-dir', str(node.data_dir)]
         for seed in seeds:
             words += ['--seed', seed]
         return words

@@ -94,7 +94,8 @@ class Grapevine:
         self.server = child(options.bin_dir / 'grapevine', 'serve', '--echo', '--type', 'broker', *where, '--data-dir',
                             Path(self.root.name) / 'broker')
         ticket = json.loads(self.server.line)['ticket']
-        self.client = child(options.bin_dir / 'gateway', *where, '--data-dir', self.source.data_dir, '--seed', ticket)
+        self.client = child(options.bin_dir / 'grapevine', 'node', '--type', 'gateway', *where, '--data-dir',
+                            self.source.data_dir, '--seed', ticket)
         self.name = json.loads(self.server.line)['id']
         self.load(self.options.count // 10)
 

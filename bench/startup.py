@@ -38,7 +38,8 @@ def main():
     options = parser.parse_args()
     report = figures.Figures('startup', options)
     root = Path(tempfile.mkdtemp(prefix='grapevine-bench-'))
-    node = [str(options.bin_dir / 'broker'), '--mesh', 'mesh1', '--bind', '127.0.0.1:0', '--data-dir']
+    node = [str(options.bin_dir / 'grapevine'), 'node', '--type', 'broker', '--mesh', 'mesh1', '--bind', '127.0.0.1:0',
+            '--data-dir']
     floor, fresh, kept = [], [], []
     try:
         for run in range(options.runs):

@@ -1,4 +1,5 @@
-# Shell completion comes from the command itself, `grapevine completion SHELL`, asked when it is installed.
+# Shell completion comes from the command itself, `grapevine completion SHELL`, asked when it is installed. In the
+# build folder grapevine-tools is beside it, so the scripts know the options of both programs.
 function(grapevine_install_completion target)
     set(folder "${PROJECT_BINARY_DIR}/completion")
     foreach(entry IN ITEMS bash|grapevine|bash-completion/completions zsh|_grapevine|zsh/vendor-completions

@@ -3,7 +3,7 @@
 # an edge that is not here, so a new edge is a change of this table that somebody reviews.
 # Order matters: a layer comes after all that it may use.
 set(GRAPEVINE_LAYERS base telemetry otlp wire membership broadcast directory admission fabric delivery paths relay node
-    quic stack chaos sim io console grapevine)
+    quic stack chaos sim io console grapevine node_types command tools)
 
 set(GRAPEVINE_ALLOWED_base)
 set(GRAPEVINE_ALLOWED_telemetry base)
@@ -30,8 +30,12 @@ set(GRAPEVINE_ALLOWED_console base wire telemetry otlp membership broadcast dire
     relay node quic stack io)
 set(GRAPEVINE_ALLOWED_grapevine base wire telemetry otlp membership broadcast directory admission fabric delivery
     paths relay node quic stack io)
-set(GRAPEVINE_ALLOWED_apps base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack chaos sim io console grapevine)
+set(GRAPEVINE_ALLOWED_node_types grapevine)
+# The program of every host: without chaos, sim and console.
+set(GRAPEVINE_ALLOWED_command base wire telemetry otlp membership broadcast directory admission fabric delivery paths
+    relay node quic stack io grapevine node_types)
+set(GRAPEVINE_ALLOWED_tools base wire telemetry otlp membership broadcast directory admission fabric delivery paths
+    relay node quic stack chaos sim io console grapevine node_types command)
 
 # Libraries from outside that a layer may use, by the names of ThirdParty.cmake.
 set(GRAPEVINE_EXTERNAL_base sodium)
@@ -42,7 +46,8 @@ set(GRAPEVINE_EXTERNAL_otlp protozero)
 set(GRAPEVINE_EXTERNAL_io asio beast cares gnutls json toml zlib)
 set(GRAPEVINE_EXTERNAL_console asio beast json sqlite zlib)
 set(GRAPEVINE_EXTERNAL_grapevine cli11 json toml)
-set(GRAPEVINE_EXTERNAL_apps asio json toml)
+set(GRAPEVINE_EXTERNAL_command json)
+set(GRAPEVINE_EXTERNAL_tools json)
 
 foreach(layer IN LISTS GRAPEVINE_LAYERS)
     set(GRAPEVINE_DIR_${layer} "src/${layer}")
@@ -59,11 +64,13 @@ set(GRAPEVINE_TEST_ENVIRONMENT
 #   *_testing.cpp              the library grapevine_<name>_testing, for the tests, fuzzers and benchmarks of the layer
 #   *_fuzz.cpp                 one fuzz target each
 #   *_bench.cpp                one benchmark program each
+#   main.cpp                   nothing; the folder makes a program of it
 #   all others                 the static library grapevine_<name>
 function(grapevine_layer name)
     cmake_parse_arguments(ARG "" "SHARDS" "DEPENDS;EXTERNAL;LABELS" ${ARGN})
     grapevine_check_edges(${name} "${ARG_DEPENDS}" "${ARG_EXTERNAL}")
     grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
+    list(REMOVE_ITEM SOURCES "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
     list(TRANSFORM ARG_DEPENDS PREPEND grapevine_ OUTPUT_VARIABLE depends)
     list(TRANSFORM ARG_EXTERNAL PREPEND grapevine_external_ OUTPUT_VARIABLE external)
     grapevine_library(grapevine_${name} "${SOURCES}" ${depends} ${external})

@@ -37,7 +37,7 @@ add_custom_command(OUTPUT "${pages_folder}/index.html"
     DEPENDS "${web_modules}" ${web_sources}
     WORKING_DIRECTORY "${web}" COMMENT "Building the console's pages" VERBATIM)
 add_custom_target(pages ALL DEPENDS "${pages_folder}/index.html")
-install(DIRECTORY "${pages_folder}" DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT programs)
+install(DIRECTORY "${pages_folder}" DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools)
 
 if(GRAPEVINE_TESTS)
     add_dependencies(unit_tests pages)

@@ -44,12 +44,11 @@ function(grapevine_executable target sources)
     endif()
 endfunction()
 
-# A program that users run: part of the target 'programs', installed as part of GRAPEVINE_COMPONENT.
-set(GRAPEVINE_COMPONENT programs)
-function(grapevine_program target sources)
+# A program that users run: part of the target 'programs', installed as part of `component`.
+function(grapevine_program target sources component)
     grapevine_executable(${target} "${sources}" ${ARGN})
     add_dependencies(programs ${target})
-    install(TARGETS ${target} RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT ${GRAPEVINE_COMPONENT})
+    install(TARGETS ${target} RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT ${component})
     if(GRAPEVINE_FUZZ)
         set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()

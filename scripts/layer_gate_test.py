@@ -26,7 +26,8 @@ class LayerGate(unittest.TestCase):
         self.assertEqual(configure('quic "base" "ngtcp2"').returncode, 0)
 
     def test_refused_layer(self):
-        for edges in ('membership "broadcast" ""', 'quic "node" ""', 'sim "io" ""', 'base "wire" ""'):
+        for edges in ('membership "broadcast" ""', 'quic "node" ""', 'sim "io" ""', 'base "wire" ""',
+                      'command "sim" ""', 'command "chaos" ""', 'command "console" ""', 'command "tools" ""'):
             with self.subTest(edges=edges):
                 result = configure(edges)
                 self.assertNotEqual(result.returncode, 0)

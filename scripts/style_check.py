@@ -31,8 +31,9 @@ TEXT_SUFFIXES = {'.cpp', '.hpp', '.md', '.cmake', '.txt', '.json', '.toml', '.py
                  '.in', '.yml', '.yaml', '.lock', ''}
 SANS_IO = {'base', 'wire', 'telemetry', 'membership', 'broadcast', 'directory', 'admission', 'fabric', 'delivery',
            'paths', 'relay', 'quic', 'node', 'stack', 'sim', 'chaos'}
-OPEN_TO_PUBLIC_HEADERS = {'grapevine', 'apps', 'tests', 'bench', 'examples', 'public', 'console'}
-EDGE = {'io', 'apps', 'grapevine', 'console', 'tests', 'bench', 'examples', 'interop'}
+PROGRAMS = {'node_types', 'command', 'tools'}
+OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'grapevine', 'tests', 'bench', 'examples', 'public', 'console'}
+EDGE = PROGRAMS | {'io', 'grapevine', 'console', 'tests', 'bench', 'examples', 'interop'}
 
 
 # Where a file exists to do what its layer otherwise must not.
@@ -62,7 +63,7 @@ BANNED = (
     banned('clock', r'\b(?:system_clock|high_resolution_clock|steady_clock::now|clock_gettime|gettimeofday)\b',
            'take base::TimePoint now as an argument', EDGE),
     banned('random', r'\b(?:s?rand\s*\(|std::random_device\b|std::mt19937)',
-           'take base::Rng& through the constructor', {'io', 'apps'}),
+           'take base::Rng& through the constructor', PROGRAMS | {'io'}),
     banned('thread', r'\bstd::(?:j?thread|mutex|recursive_mutex|shared_mutex|condition_variable|async|atomic)\b',
            'a sans-IO layer has no threads', EDGE),
     banned('log', r'\b(?:spdlog::|std::(?:cout|cerr|clog)\b|(?:f|v|vf)?printf\s*\()',

@@ -52,7 +52,9 @@ class Includes(SampleTree):
         self.refuses('include', 'src/wire/a.cpp', '#include "telemetry/ledger.hpp"\n')
         self.refuses('include', 'src/base/a.hpp', '#pragma once\n#include "io/loop.hpp"\n')
         self.refuses('include', 'sim/a.cpp', '#include "io/loop.hpp"\n')
-        self.accepts('src/apps/grapevine/up.cpp', '#include "sim/virtual_world.hpp"\n#include "apps/paths.hpp"\n')
+        self.accepts('src/tools/up.cpp', '#include "sim/virtual_world.hpp"\n#include "command/command.hpp"\n')
+        for layer in ('sim', 'chaos', 'console', 'tools'):
+            self.refuses('include', 'src/command/a.cpp', f'#include "{layer}/a.hpp"\n')
         self.accepts('tests/up_test.cpp', '#include "io/loop.hpp"\n')
 
     def test_paths_are_full(self):
@@ -66,7 +68,7 @@ class Includes(SampleTree):
     def test_public_headers(self):
         self.refuses('include', 'include/grapevine/node.hpp', '#pragma once\n#include "base/ids.hpp"\n')
         self.refuses('include', 'src/quic/a.cpp', '#include <grapevine/node.hpp>\n')
-        self.accepts('src/apps/broker.cpp', '#include <grapevine/node.hpp>\n')
+        self.accepts('src/node_types/broker.cpp', '#include <grapevine/node.hpp>\n')
 
     def test_public_headers_may_quote_one_another(self):
         self.write('include/grapevine/loop.hpp', '#pragma once\n')

@@ -24,7 +24,7 @@ foreach(source IN LISTS TESTS)
     cmake_path(GET source STEM stem)
     string(REGEX REPLACE "_test$" "" name "${stem}")
     grapevine_test(tests_${name} "${source};${support}" LABELS process TIMEOUT 600
-        LINK grapevine_command grapevine_chaos grapevine_console)
+        LINK grapevine_tools)
     if(TARGET tests_${name}_test)
         add_dependencies(tests_${name}_test programs)
     endif()

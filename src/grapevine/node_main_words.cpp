@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <charconv>
@@ -54,6 +55,24 @@ base::Result<std::uint64_t> parse_number(std::string_view what, std::string_view
                              std::to_string(low) + " to " + std::to_string(high));
     }
     return value;
+}
+
+base::Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {
+    static constexpr std::array<std::pair<std::string_view, std::uint64_t>, 8> kUnits{{{"KiB", 1ULL << 10U},
+                                                                                       {"MiB", 1ULL << 20U},
+                                                                                       {"GiB", 1ULL << 30U},
+                                                                                       {"kB", 1000},
+                                                                                       {"MB", 1'000'000},
+                                                                                       {"GB", 1'000'000'000},
+                                                                                       {"B", 1},
+                                                                                       {"", 1}}};
+    for (const auto& [unit, size] : kUnits) {
+        const auto number =
+            parse_number("", text.substr(0, text.size() - std::min(unit.size(), text.size())), 1, (1ULL << 50U) / size);
+        if (text.ends_with(unit) && number) return *number * size;
+    }
+    return base::invalid(std::string(flag) + ": '" + base::printable(text) +
+                         "' is no size, as in 64MiB, 500MB or 1GiB");
 }
 
 void complain(std::string_view message) {

@@ -20,6 +20,8 @@ int exit_code(Exit code);
 // A decimal number within [low, high]; errors name `what` and the bounds.
 base::Result<std::uint64_t> parse_number(std::string_view what, std::string_view text, std::uint64_t low,
                                          std::uint64_t high);
+// "64MiB", "1GiB", "500MB", "1000000": bytes. Errors name `flag`.
+base::Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text);
 
 // "grapevine: <message>" on stderr, control bytes escaped, always one line.
 void complain(std::string_view message);

@@ -1,6 +1,6 @@
 #pragma once
 
-// Who watches meshes of which no node runs here: the console's own node (src/apps/grapevine/console/), or a
+// Who watches meshes of which no node runs here: the console's own node (src/tools/console/), or a
 // test's stand-in.
 
 #include <functional>

@@ -1,5 +1,7 @@
 #include "console/world/world_types.hpp"
 
+#include "io/control/supervisor_registry.hpp"
+
 namespace grapevine::console {
 
 std::string_view name(NodeState state) {
@@ -74,14 +76,10 @@ std::string_view name(Eager eager) {
     return "unknown";
 }
 
-bool ended_in_order(std::string_view how) {
-    return how.ends_with("exit code 0");  // Also "stopped on request, exit code 0".
-}
-
 bool is_down(const NodeRow& node) {
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
         return false;  // That is said instead.
-    const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !ended_in_order(node.ended);
+    const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !io::ended_in_order(node.ended);
     // What an operator asked for is told once its mesh has missed it, or if nobody but the supervisor knows of it.
     const bool told = node.state != NodeState::left && (!node.end_was_asked || node.state == NodeState::unknown);
     return node.state == NodeState::dead || (killed && told);

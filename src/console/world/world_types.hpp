@@ -33,9 +33,6 @@ enum class Ends : std::uint8_t { none, a, b, both };
 // Of eagerness: unknown while the end that says the link is not asked.
 enum class Eager : std::uint8_t { neither, a, b, both, unknown };
 
-// Whether a process that ended so, by its supervisor's words, has said goodbye to its mesh.
-bool ended_in_order(std::string_view how);
-
 std::string_view name(NodeState state);
 std::string_view name(ProcessState state);  // Empty for none.
 std::string_view name(KnownVia via);

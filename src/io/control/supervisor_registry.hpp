@@ -33,4 +33,10 @@ using SupervisorRegistry = Registry<SupervisorRecord>;
 base::Result<SupervisorRecord> only_supervisor(
     const base::Result<SupervisorRegistry>& registry = SupervisorRegistry::open());
 
+// Whether a node's process ended without an error. `how` is the member of that name in a supervisor's answers, such as
+// "stopped on request, exit code 0".
+inline bool ended_in_order(std::string_view how) {
+    return how.ends_with("exit code 0");
+}
+
 }  // namespace grapevine::io

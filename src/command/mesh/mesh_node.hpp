@@ -1,0 +1,43 @@
+#pragma once
+
+// A node that runs on this machine, as the commands `grapevine mesh ...` see it: who it is, and how its mesh is closed.
+
+#include <string>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "command/shared/node_choice.hpp"
+#include "io/files/admission_files.hpp"
+#include "wire/admission.hpp"
+
+namespace grapevine::apps {
+
+struct MeshNode {
+    std::string name;
+    std::string mesh;
+    std::string type;
+    base::EndpointId id;
+    io::Trust trust;
+    std::vector<wire::SignedRevocations> lists;
+
+    // Null: it knows none of this authority.
+    [[nodiscard]] const wire::SignedRevocations* list_of(const base::EndpointId& authority) const;
+};
+
+// The node that --to names.
+NodeSelector mesh_selector(const std::string& name);
+
+// Sends a request about admission (docs/control-socket.md) to the running node that `name` names, and gives what holds
+// then. Without a name: the only node that runs.
+base::Result<MeshNode> tell_mesh_node(const std::string& name, const boost::json::object& request);
+inline base::Result<MeshNode> ask_mesh_node(const std::string& name) {
+    return tell_mesh_node(name, {{"op", "admission"}});
+}
+
+// The id of a node that the running node `by` knows or knew: by its name, or by the beginning of its id.
+base::Result<base::EndpointId> id_known_to(const std::string& by, const std::string& name);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,20 @@
+#pragma once
+
+// A node's health (`health` of docs/control-socket.md) for people: every command that shows it uses these words.
+
+#include <string>
+
+#include <boost/json/object.hpp>
+
+#include "command/shared/terminal.hpp"
+
+namespace grapevine::apps {
+
+// "healthy, 5 neighbours". Where nothing is said of the health, as by an older node, it is "unknown".
+std::string health_words(const Terminal& terminal, const boost::json::object& health);
+// One indented line an issue, each with its newline. Empty: there is none.
+std::string issue_lines(const Terminal& terminal, const boost::json::object& health);
+// The same for whoever was asked for a directory (fabric_view.hpp), below the name of each where they were several.
+std::string issues_of_asked(const Terminal& terminal, const boost::json::object& directory);
+
+}  // namespace grapevine::apps

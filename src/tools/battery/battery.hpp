@@ -1,0 +1,89 @@
+#pragma once
+
+// The battery: tests of a running cluster, by name. Each asks real processes over real connections, and says what it
+// measured, or what is wrong. docs/battery.md tells users what each asserts.
+//
+// A new test is a function in one of the *_tests.cpp, its declaration here, and its row in battery.cpp.
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.hpp"
+#include "tools/battery/ground.hpp"
+
+namespace grapevine::apps {
+
+enum class TestOutcome : std::uint8_t { passed, failed, skipped };
+[[nodiscard]] std::string_view name(TestOutcome outcome);
+
+struct Finding {
+    TestOutcome outcome = TestOutcome::skipped;
+    std::string text;  // Why it did not pass, or what was measured.
+};
+inline Finding passed(std::string measured) {
+    return {TestOutcome::passed, std::move(measured)};
+}
+inline Finding failed(std::string why) {
+    return {TestOutcome::failed, std::move(why)};
+}
+inline Finding skipped(std::string why) {
+    return {TestOutcome::skipped, std::move(why)};
+}
+// Passed, with `measured` and what had to be repeated; or why not.
+Finding finding(const base::Status& status, const Ground& ground, std::string measured);
+
+// What faults have to do with a test.
+enum class TestFaults : std::uint8_t {
+    none,    // Done in a calm cluster.
+    also,    // Done again while the cluster is hurt, if that is asked for.
+    needed,  // It hurts the cluster itself.
+};
+
+struct TestSpec {
+    std::string_view name;
+    std::string_view summary;
+    std::string_view takes;  // "10 s"
+    TestFaults faults = TestFaults::none;
+    Finding (*run)(Ground& ground) = nullptr;
+};
+
+// In the order in which they are done.
+[[nodiscard]] std::span<const TestSpec> battery();
+// Errors: invalid, with the nearest name.
+base::Result<const TestSpec*> find_test(std::string_view name);
+
+inline constexpr std::size_t kFaultsMeanwhile = 3;
+
+struct TestResult {
+    const TestSpec* test = nullptr;
+    bool is_hurt = false;               // While faults were at work,
+    std::vector<std::string> faults{};  // these.
+    Finding finding{};
+    std::uint64_t started_unix_ms = 0;
+    base::Duration took{};
+};
+// `state`: hurt does it while kFaultsMeanwhile random faults are at work, and then all must heal.
+[[nodiscard]] TestResult run_test(const TestSpec& test, Ground& ground, Ground::State state);
+
+// frame_tests.cpp: what a node makes of frames.
+Finding framer_roundtrip(Ground& ground);
+Finding framer_truncation(Ground& ground);
+Finding traced_frame_roundtrip(Ground& ground);
+Finding unknown_tag_refused(Ground& ground);
+// stream_tests.cpp
+Finding stream_echo(Ground& ground);
+Finding stream_flood(Ground& ground);
+// mesh_tests.cpp: what the nodes make of each other.
+Finding all_types_present(Ground& ground);
+Finding swarm_forms(Ground& ground);
+Finding mesh_to_mesh(Ground& ground);
+// chaos_tests.cpp
+Finding remove_resilience(Ground& ground);
+Finding soak_1min(Ground& ground);
+Finding soak_5min(Ground& ground);
+
+}  // namespace grapevine::apps

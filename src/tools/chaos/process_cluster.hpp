@@ -1,0 +1,81 @@
+#pragma once
+
+// Real processes as a cluster that can be hurt (chaos/cluster.hpp): the nodes of a running `grapevine up`, or, where
+// there is none, all nodes of this user that were started with --allow-faults. Whoever runs is known from the
+// supervisor or from the locks of data directories; what a node says comes over its control socket.
+//
+// Every fault is a lease of a socket of this process: if it dies, they end by themselves. Ending and stopping processes
+// takes a supervisor, which starts them again.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <sys/types.h>
+
+#include "chaos/cluster.hpp"
+#include "command/shared/query.hpp"
+#include "tools/chaos/fault_requests.hpp"
+#include "tools/chaos/kernel_faults.hpp"
+#include "tools/chaos/node_line.hpp"
+
+namespace grapevine::apps {
+
+class ProcessCluster final : public chaos::Cluster {
+public:
+    // --up of `parsed` names the supervisor, and with --kernel the kernel does the faults of the network.
+    // Errors: not_found, where nobody runs who could be hurt; those of KernelFaults::open.
+    static base::Result<std::unique_ptr<ProcessCluster>> open(const cli::Parsed& parsed);
+
+    [[nodiscard]] base::TimePoint now() const override;
+    void wait(base::Duration duration) override;
+    [[nodiscard]] std::vector<chaos::Node> nodes() override;
+    [[nodiscard]] std::vector<std::string> relays() override;
+    base::Status apply(const chaos::Fault& fault) override;
+    base::Status revert() override;
+    std::optional<chaos::View> ask(const std::string& node) override;
+    std::vector<chaos::Contact> contact(std::span<const chaos::Pair> pairs) override;
+    std::optional<chaos::Usage> usage(const std::string& node) override;
+
+    // Where a node's control socket is; empty: it does not run.
+    [[nodiscard]] std::string data_dir(const std::string& node);
+
+private:
+    struct Process {
+        chaos::Node node;
+        std::string id, data_dir;
+        pid_t pid = 0;
+    };
+    struct Line {
+        pid_t pid = 0;  // Of the life that it leads to.
+        std::unique_ptr<NodeLine> line;
+    };
+
+    explicit ProcessCluster(cli::Parsed parsed) : parsed_(std::move(parsed)) {}
+    void look();
+    [[nodiscard]] std::vector<Process> supervised();
+    [[nodiscard]] static std::vector<Process> registered();
+    [[nodiscard]] const Process* find(const std::string& node) const;
+    // Null: it does not run.
+    NodeLine* line_to(const std::string& node);
+    [[nodiscard]] bool allows_faults(const Process& process);
+    [[nodiscard]] NodePorts ports();
+    void age_entries(const std::vector<std::string>& nodes) const;
+    base::Status supervise(const std::vector<std::string>& requests);
+    base::Status supervise_for_now(const std::vector<std::string>& requests);
+    base::Status release();
+
+    cli::Parsed parsed_;
+    bool is_supervised_ = false;
+    std::unique_ptr<KernelFaults> kernel_;
+    std::vector<Process> processes_;  // As of the last look.
+    std::map<std::string, Line> lines_;
+    std::map<std::string, bool> allows_;  // By name and process.
+    std::optional<Respondent> holding_;   // The supervisor undoes what it did when this is closed.
+    std::vector<std::string> hurt_;       // Nodes with faults of their own.
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,66 @@
+#pragma once
+
+// Alerts of the console, handed to a command or to a URL.
+//
+// Rules
+//  1. Each notice goes to the command once, and is posted to the URL; both are independent. One after the other: the
+//     next waits until the one before has ended, been answered or run out of time (`time_max`, then it is given up, a
+//     command with all that it started).
+//  2. The command is given to /bin/sh. The notice is its stdin as one JSON object, and in its environment:
+//     GRAPEVINE_ALERT (begins, ends) and GRAPEVINE_ALERT_ with KIND, SEVERITY, NODE, MESH and TEXT.
+//  3. A URL that does not answer with 2xx is tried kTriesMax times, `try_again` apart.
+//  4. What fails is a warning in the log with its own words. At most kWaitingMax notices wait; those beyond are left
+//     out, which the log says with their number.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "command/node/exec_jobs.hpp"
+#include "console/world/alert_notices.hpp"
+#include "grapevine/node_main_flags.hpp"
+#include "io/http/http_client.hpp"
+#include "io/loop/runtime.hpp"
+
+namespace grapevine::apps {
+
+struct AlertHookOptions {
+    std::string command;
+    std::string url;
+    base::Duration time_max = std::chrono::seconds(30);
+    base::Duration try_again = std::chrono::seconds(5);
+};
+
+// --alert-command, --alert-url. Errors: the URL's rule.
+std::vector<cli::Flag> alert_flags();
+base::Result<AlertHookOptions> alert_options(const cli::Parsed& parsed);
+
+class AlertHook {
+public:
+    static constexpr std::size_t kWaitingMax = 256;
+    static constexpr int kTriesMax = 3;
+
+    // The options were checked by alert_options().
+    AlertHook(io::Runtime& runtime, const AlertHookOptions& options);
+    // What is under way is given up.
+    ~AlertHook();
+    AlertHook(const AlertHook&) = delete;
+    AlertHook& operator=(const AlertHook&) = delete;
+
+    void tell(const console::AlertNotice& notice);
+
+private:
+    struct Item {
+        std::string json;
+        std::vector<std::string> environment;
+        int tries = 0;
+    };
+    class Line;
+    class Command;
+    class Url;
+
+    std::vector<std::unique_ptr<Line>> lines_;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,22 @@
+#pragma once
+
+// Answers and events about experiments as lines of JSON. docs/supervisor.md is their specification.
+
+#include <deque>
+#include <string>
+
+#include <boost/json/object.hpp>
+
+#include "base/time.hpp"
+#include "tools/supervisor/experiments.hpp"
+
+namespace grapevine::apps {
+
+// {"ok":true,"run":{...}}
+std::string encode_run_answer(const ExperimentRun& run);
+// {"event":"experiment","unix_ms":...,"run":{...},"news":{...}}; `news` is null where only the run has changed.
+std::string encode_experiment_news(const ExperimentRun& run, const boost::json::object* news, base::WallTime wall);
+// All that a client needs to offer them: what there is, what is allowed, and what was done, with its events.
+std::string encode_experiments(const std::deque<ExperimentRun>& runs, const TestCatalogue& tests, bool allow_faults);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,107 @@
+#include "tools/supervisor/in_process_plan.hpp"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <fstream>
+#include <ranges>
+#include <string>
+
+namespace grapevine::apps {
+
+namespace {
+
+constexpr std::size_t kProbingNodesOfLoop = 500;  // Each second. They take about a fifth of a core.
+constexpr std::size_t kRareProbesOfLoop = 350;    // More nodes do not fit into the caches, so that each costs more.
+constexpr std::size_t kProbeSecondsMax = 15;
+constexpr std::uint64_t kBytesOfNode = 550 * 1024;
+constexpr std::uint64_t kBytesOfEntry = 1500;      // With the gossip that brought it.
+constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
+
+// The number after the first `key` in the file, or at its start if `key` is empty.
+std::optional<std::uint64_t> number_after(const std::string& path, std::string_view key) {
+    std::ifstream file(path);
+    for (std::string word; !key.empty() && file >> word && word != key;) {
+    }
+    std::uint64_t number = 0;
+    return file >> number ? std::optional(number) : std::nullopt;
+}
+
+// The least that any control group above this process has left.
+std::optional<std::uint64_t> left_in_control_group() {
+    std::ifstream groups("/proc/self/cgroup");
+    std::string line;
+    while (std::getline(groups, line) && !line.starts_with("0::/")) {
+    }
+    std::optional<std::uint64_t> least;
+    for (std::string group = groups ? line.substr(3) + '/' : ""; !group.empty();) {
+        group.resize(group.rfind('/'));
+        const std::string folder = "/sys/fs/cgroup" + group;
+        const auto most = number_after(folder + "/memory.max", "");
+        if (!most) continue;
+        const std::uint64_t left = *most - std::min(*most, number_after(folder + "/memory.stat", "anon").value_or(0));
+        least = std::min(left, least.value_or(left));
+    }
+    return least;
+}
+
+std::string gibibytes(std::uint64_t bytes) {
+    const std::uint64_t tenths = bytes * 10 >> 30U;
+    return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " GiB";
+}
+
+}  // namespace
+
+std::size_t InProcessPlan::meshes() const {
+    if (chosen_meshes) return *chosen_meshes;
+    return nodes <= kOneMeshUpTo ? 1 : std::min(nodes / kMeshSizeBeyond, kMeshesMax);
+}
+
+std::size_t InProcessPlan::size_of(std::size_t mesh) const {
+    return nodes / meshes() + (mesh < nodes % meshes() ? 1 : 0);
+}
+
+std::chrono::seconds InProcessPlan::probe_interval(std::size_t loops) const {
+    if (nodes <= loops * kProbingNodesOfLoop) return std::chrono::seconds(1);
+    return std::chrono::seconds(std::min(1 + nodes / (loops * kRareProbesOfLoop), kProbeSecondsMax));
+}
+
+std::uint64_t InProcessPlan::memory_bytes() const {
+    return nodes * (kBytesOfNode + size_of(0) * kBytesOfEntry);
+}
+
+MachineRoom machine_room() {
+    MachineRoom room;
+    rlimit limit{};
+    room.descriptors = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+    if (const auto kib = number_after("/proc/meminfo", "MemAvailable:")) room.memory_bytes = *kib * 1024;
+    if (const auto left = left_in_control_group())
+        room.memory_bytes = std::min(*left, room.memory_bytes.value_or(*left));
+    return room;
+}
+
+base::Status check_room(const InProcessPlan& plan, const MachineRoom& room) {
+    const std::string asked = "--in-process: " + std::to_string(plan.nodes) + " nodes need ";
+    const std::uint64_t by_descriptors = room.descriptors - std::min(room.descriptors, kDescriptorsBeside);
+    // The count of meshes stays, so that fewer nodes always take less.
+    const auto counts = std::views::iota(std::size_t{1}, plan.nodes + 1);
+    const auto fits = [&](std::size_t nodes) {
+        return !room.memory_bytes || InProcessPlan{nodes, plan.meshes()}.memory_bytes() <= *room.memory_bytes;
+    };
+    const auto by_memory = static_cast<std::size_t>(std::ranges::partition_point(counts, fits) - counts.begin());
+    if (by_descriptors < by_memory) {
+        const std::string needed = std::to_string(plan.nodes + kDescriptorsBeside);
+        return base::fail(base::ErrorCode::exhausted,
+                          asked + needed + " descriptors, and this process may have " +
+                              std::to_string(room.descriptors) + ", so " + std::to_string(by_descriptors) +
+                              " nodes fit. For more, raise the hard limit, as root: ulimit -n " + needed);
+    }
+    if (by_memory == plan.nodes) return {};
+    return base::fail(base::ErrorCode::exhausted,
+                      asked + "about " + gibibytes(plan.memory_bytes()) + " of memory, and " +
+                          gibibytes(*room.memory_bytes) + " are available, so " + std::to_string(by_memory) +
+                          " nodes fit with --meshes " + std::to_string(plan.meshes()) +
+                          ". For more, free some memory, or make the meshes smaller with a higher --meshes");
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,37 @@
+#pragma once
+
+// Nodes that a client has had killed or wedged for as long as it is there ("while_connected"): when it says so or goes
+// away, those that it killed are started again with their identity, and those that it wedged go on. A node that
+// somebody has restarted, stopped or resumed meanwhile stays as it is.
+
+#include <map>
+#include <vector>
+
+#include "io/control/control_server.hpp"
+#include "tools/supervisor/supervisor.hpp"
+#include "tools/supervisor/supervisor_jobs.hpp"
+#include "tools/supervisor/supervisor_request.hpp"
+
+namespace grapevine::apps {
+
+class SupervisorLeases {
+public:
+    // `nodes` outlives this.
+    explicit SupervisorLeases(Supervisor& nodes) : nodes_(nodes) {}
+
+    // The child has just been killed or wedged (`action`) for the client.
+    void add(io::ClientId client, const Child& child, Action action);
+    // The nodes that come back, in the lives in which they will be ready.
+    std::vector<JobNode> end(io::ClientId client);
+
+private:
+    struct Lease {
+        Action action = Action::kill;
+        std::uint32_t restarts = 0;  // The life in which it was.
+    };
+
+    Supervisor& nodes_;
+    std::map<io::ClientId, std::map<ChildId, Lease>> leases_;
+};
+
+}  // namespace grapevine::apps
