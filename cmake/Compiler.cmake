@@ -81,14 +81,3 @@ if(GRAPEVINE_CCACHE AND GRAPEVINE_CCACHE_PROGRAM)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_NOHASHDIR=1
         "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${GRAPEVINE_CCACHE_PROGRAM}")
 endif()
-
-# For code off the data path (start, configuration, control socket): resident memory counts there, speed does not.
-# Further arguments are those of its sources through which each datagram passes.
-function(grapevine_prefer_small target)
-    if(CMAKE_BUILD_TYPE STREQUAL "Release")
-        target_compile_options(${target} PRIVATE -Os)
-        if(ARGN)
-            set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -O2)
-        endif()
-    endif()
-endfunction()

@@ -151,7 +151,10 @@ def last_release():
     root = HERE.parent
     today = re.search(r"project\(grapevine VERSION ([\d.]+)", (root / "CMakeLists.txt").read_text()).group(1)
     known = json.loads((root / "tests/releases/releases.json").read_text())
-    return next(release for release in reversed(known) if release["version"] != today)
+    earlier = [release for release in known if release["version"] != today]
+    if not earlier:
+        raise Unavailable("there is no earlier release")
+    return earlier[-1]
 
 
 def release_before():

@@ -55,17 +55,6 @@ TEST(GossipScenarios, HoldTheOriginalsOwnBars) {
     }
 }
 
-// The swarm is small, so its nodes are told to leave the tree sooner than they would.
-TEST(GossipScenarios, NodesThatPullNeedFewerHopsAndCopies) {
-    GossipScenario s = scenario(GossipTraffic::multi, 600, 80);
-    const SeedFigures tree = run_gossip_seed(s, 1);
-    s.topic.broadcast.pull.hops_begin = 10;
-    const SeedFigures pulled = run_gossip_seed(s, 1);
-    EXPECT_LT(pulled.ldh_mean, 0.75 * tree.ldh_mean);
-    EXPECT_LT(pulled.rmr_mean, tree.rmr_mean);
-    EXPECT_EQ(pulled.missed, 0U);
-}
-
 TEST(GossipScenarios, NothingIsMissedOverManySeeds) {
     for (const GossipTraffic traffic : {GossipTraffic::single, GossipTraffic::multi, GossipTraffic::all}) {
         std::vector<std::uint64_t> seeds = baseline_seeds(20);

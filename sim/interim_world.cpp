@@ -54,7 +54,7 @@ void InterimWorld::speak(std::size_t node) {
     Member& member = members_[node];
     member.rng = std::make_unique<base::Rng>(rng_.fork());
     directory::Config config;
-    config.upkeep = wire::Upkeep::mutual_refresh;  // As in the design that is compared.
+    config.upkeep = wire::Upkeep::refresh;  // As in the design that is compared.
     config.mesh = "mesh-0";
     config.type = node < kGateways ? "gateway" : kTypes[node % kTypes.size()];
     config.started = base::WallTime{kEpochMs + static_cast<std::uint64_t>(network_.now().time_since_epoch() / 1ms)};

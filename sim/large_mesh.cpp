@@ -34,7 +34,8 @@ std::optional<base::Duration> LargeMesh::boot(base::Duration limit) {
         NodeSpec spec;
         spec.mesh = "mesh1";
         if (node > 0) spec.seeds = {world_.rng().index(node)};
-        world_.start(world_.add(spec));
+        world_.set_core(world_.add(spec), core_);
+        world_.start(node);
         world_.run_until(world_.now() + kStartEvery);
     }
     return wait_until_whole(limit);

@@ -26,6 +26,9 @@ class LargeMesh {
 public:
     LargeMesh(std::size_t nodes, std::uint64_t seed);
 
+    // Before boot(): all nodes run on one core.
+    void share_core(CoreShare share) { core_ = world_.add_core(share); }
+
     // Each of these returns how long it took until every running node knew exactly the running nodes of its side.
     // Absent: longer than `limit`.
     std::optional<base::Duration> boot(base::Duration limit);  // Counted from the last start.
@@ -50,6 +53,7 @@ private:
 
     std::size_t nodes_;
     StackWorld world_;
+    std::optional<std::size_t> core_;
     std::size_t apart_ = 0;  // Nodes below this number are cut off from the others.
     std::uint64_t false_removals_ = 0;
 };

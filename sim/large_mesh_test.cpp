@@ -4,6 +4,11 @@
 
 #include <gtest/gtest.h>
 
+#include "base/units.hpp"
+#include "directory/directory_types.hpp"
+#include "node/local_health.hpp"
+#include "paths/link_monitor.hpp"
+
 namespace grapevine::sim {
 namespace {
 
@@ -86,9 +91,52 @@ TEST(LargeMesh, NodesThatAreShortOfTimeTakeNobodyForDead) {
     for (std::size_t node = 0; node < world.size(); ++node)
         world.resume(node);
     mesh.idle(10s);
-    EXPECT_GT(mesh.total("paths.late_ticks"), 0U);
+    EXPECT_GT(mesh.total("node.late_timers"), 0U);
     EXPECT_EQ(mesh.false_removals(), 0U);
     EXPECT_TRUE(mesh.kill(1, 5s)) << "and they notice deaths again";
+}
+
+TEST(LargeMesh, NobodyDiesWhenATenthOfTheNodesGetATenthOfACoreForTwoMinutes) {
+    SettledMesh mesh(40);
+    StackWorld& world = mesh.world();
+    const std::size_t core = world.add_core({50ms, 500ms});
+    for (std::size_t node = 0; node < world.size(); node += 10)
+        world.set_core(node, core);
+    mesh.idle(2min);
+    EXPECT_GT(mesh.total("node.late_timers"), 0U);
+    EXPECT_EQ(mesh.false_removals(), 0U);
+    EXPECT_EQ(mesh.wait_until_whole(0s), 0s);
+}
+
+TEST(LargeMesh, AMeshBootsOnOneStarvedCore) {
+    LargeMesh mesh(kLargeMeshNodes, 1);
+    mesh.share_core({5ms, 100ms});
+    EXPECT_TRUE(mesh.boot(2min));
+    mesh.idle(1min);
+    EXPECT_GT(mesh.total("node.late_timers"), 0U);
+    EXPECT_EQ(mesh.false_removals(), 0U);
+    EXPECT_EQ(mesh.wait_until_whole(0s), 0s);
+}
+
+// The bound of docs/failure-detection.md, which include/grapevine/node.hpp promises.
+TEST(LargeMesh, TheTimeToAVerdictFollowsItsFormula) {
+    const paths::LinkMonitorConfig links;
+    const base::Duration suspicion = directory::Config{}.suspicion_max;
+    for (const base::Duration lag : {0ms, 120ms, 400ms}) {
+        SettledMesh mesh(18);
+        StackWorld& world = mesh.world();
+        for (std::size_t node = 0; node < world.size() && lag > 0ms; ++node)
+            world.set_core(node, world.add_core({10ms, 10ms + lag}));
+        mesh.idle(10s);
+        const auto multiplier = std::min<std::int64_t>(1 + lag / node::kLagPerStep, node::kMultiplierMax);
+        const base::Duration gossip = 5 * (20ms + lag);  // Hops, each with its latency.
+        const base::Duration bound = links.period * 3 / 2 + multiplier * (links.verdict + suspicion + 2 * lag) + gossip;
+        for (int death = 0; death < 4; ++death) {
+            EXPECT_TRUE(mesh.kill(1, bound)) << base::in_ms(lag);
+            mesh.idle(10s);
+        }
+        EXPECT_EQ(mesh.false_removals(), 0U) << base::in_ms(lag);
+    }
 }
 
 }  // namespace

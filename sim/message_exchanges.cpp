@@ -58,7 +58,7 @@ void MessageWorld::on_turn(std::size_t node, std::size_t peer, ExchangeTurn& tur
     const node::ExchangeId id = it->second.id;
     if (turn.frame)
         drive(node, [&](node::Node& n, node::Effects& out) {
-            n.on_frame({this->id(peer), node::Standing::member, {}, {}, {}}, id, std::move(*turn.frame), now(), out);
+            n.on_frame({this->id(peer), node::Standing::member, {}, {}}, id, std::move(*turn.frame), now(), out);
         });
     it = process.exchanges.find(turn.exchange);
     if (it == process.exchanges.end() || !it->second.heard_all) return;

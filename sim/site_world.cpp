@@ -51,7 +51,6 @@ stack::Config SiteWorld::config_of(Role role) const {
     const std::size_t own = mesh_number(reach_, role);
     mesh.mesh = mesh_name(own);
     mesh.type = role == kWorkerA ? "a" : role == kWorkerB ? "b" : node::kGatewayType;
-    mesh.release = {{0, 3, 0}};
     mesh.started_unix_ms =
         kEpochMs + static_cast<std::uint64_t>(now_.time_since_epoch() / std::chrono::milliseconds(1));
     if (seed_of(reach_, role) != kRoles) (role == kGatewayB ? mesh.fabric_seeds : mesh.seeds).push_back(seed_for(role));

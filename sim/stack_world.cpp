@@ -9,13 +9,6 @@
 
 namespace grapevine::sim {
 
-namespace {
-
-// Peers are asked for help with NATs, and for much else, only if they say that they are of 0.2.0 or later.
-constexpr wire::Release kSimulatedRelease{{0, 3, 0}};
-
-}  // namespace
-
 void StackWorld::boot(std::size_t node) {
     if (stacks_.size() <= node) stacks_.resize(node + 1);
     Machine& m = machine(node);
@@ -25,7 +18,6 @@ void StackWorld::boot(std::size_t node) {
     }
     stack::Config config;
     config.mesh = mesh_config(node);
-    if (config.mesh) config.mesh->release = kSimulatedRelease;
     config.recorder = recorder(node);
     if (configure_) configure_(node, config);
     stacks_[node] = std::make_unique<stack::Stack>(config, m.key, *m.rng, *m.ledger);

@@ -133,10 +133,52 @@ void World::resume(std::size_t node) {
     if (m.power != Power::paused) return;
     trace("resume", node, node, 0);
     m.power = Power::running;
+    if (m.core) return wait_for_core(node);
+    run_waiting(node);
+}
+
+void World::run_waiting(std::size_t node) {
+    Machine& m = machines_[node];
     std::vector<Packet> waiting = std::exchange(m.socket_buffer, {});
+    m.counters.arrivals += waiting.size();
     for (Packet& packet : waiting)
         if (m.power == Power::running) take(node, packet);
     if (m.power == Power::running) rearm(node);
+}
+
+std::size_t World::add_core(CoreShare share) {
+    cores_.push_back({Core(share, now_ - rng_.between({}, share.period)), {}});
+    return cores_.size() - 1;
+}
+
+void World::set_core(std::size_t node, std::optional<std::size_t> core) {
+    machines_[node].core = core;
+    if (machines_[node].power == Power::running) run_waiting(node);
+}
+
+void World::wait_for_core(std::size_t node) {
+    const std::size_t core = *machines_[node].core;
+    RunQueue& queue = cores_[core];
+    if (queue.nodes.empty()) queue_.push(queue.core.free_at(now_), CoreFree{core});
+    if (std::ranges::find(queue.nodes, node) == queue.nodes.end()) queue.nodes.push_back(node);
+}
+
+// A node takes all that waits for it. What it sends leaves at once; its work delays the next turn on this core.
+void World::on_core_free(std::size_t core) {
+    const std::size_t node = cores_[core].nodes.front();
+    Machine& m = machines_[node];
+    if (m.power == Power::running && m.core == core) {
+        base::Duration work = kCostOfTurn;
+        for (const Packet& packet : m.socket_buffer)
+            work += kCostOfPacket + kCostOfByte * static_cast<std::int64_t>(packet.bytes);
+        const std::uint64_t sent = m.counters.sent;
+        run_waiting(node);
+        if (m.power == Power::running && m.wake_at == now_) run_deadline(node);
+        cores_[core].core.spend(work + kCostOfPacket * static_cast<std::int64_t>(m.counters.sent - sent), now_);
+    }
+    RunQueue& queue = cores_[core];
+    queue.nodes.pop_front();
+    if (!queue.nodes.empty()) queue_.push(queue.core.free_at(now_), CoreFree{core});
 }
 
 void World::stop_all() {
@@ -163,6 +205,7 @@ void World::step() {
     std::visit(base::Overloaded{
                    [](std::monostate) {},
                    [&](Wake& e) { on_wake(e.node); },
+                   [&](CoreFree& e) { on_core_free(e.core); },
                    [&](Packet& e) { on_arrival(e); },
                    [&](OwnEvent& e) {
                        const Machine& m = machines_[e.node];
@@ -178,6 +221,13 @@ void World::step() {
 void World::on_wake(std::size_t node) {
     Machine& m = machines_[node];
     if (m.power != Power::running || m.wake_at != now_) return;
+    if (!m.core) return run_deadline(node);
+    m.wake_at.reset();
+    wait_for_core(node);
+}
+
+void World::run_deadline(std::size_t node) {
+    Machine& m = machines_[node];
     m.wake_at.reset();
     ++m.counters.wakes;
     trace("wake", node, node, 0);
@@ -207,8 +257,10 @@ void World::on_arrival(Packet& packet) {
         if (m.host == Host::answers && m.incarnation > 0) nobody_there(packet);
         return;
     }
-    if (m.power == Power::paused) {
+    if (m.power == Power::paused || m.core) {
+        const std::size_t node = packet.to;
         if (m.socket_buffer.size() < kSocketBufferMax) m.socket_buffer.push_back(std::move(packet));
+        if (m.power == Power::running) wait_for_core(node);
         return;
     }
     ++m.counters.arrivals;

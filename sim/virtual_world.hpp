@@ -14,8 +14,10 @@
 //  4. After on_deadline(now) a node's next deadline lies after now. A node that breaks this kSpinsMax times on end
 //     spins: that is a fault of the run.
 //  5. Each process has its ledger; at its end everything that was born has ended. Anything else is a fault of the run.
+//  6. Work takes no time, unless the node is put on a core (cpu.hpp). Then its packets and its timer wait for its turn.
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,6 +33,7 @@
 #include "directory/statement_pool.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
+#include "sim/cpu.hpp"
 #include "sim/event_queue.hpp"
 #include "sim/network.hpp"
 #include "sim/parcel.hpp"
@@ -83,6 +86,9 @@ public:
     void leave(std::size_t node);
     void pause(std::size_t node);
     void resume(std::size_t node);
+    // Makes a core, and gives its number. Any number of nodes can be put on it; absent: the node needs none again.
+    std::size_t add_core(CoreShare share);
+    void set_core(std::size_t node, std::optional<std::size_t> core);
     // Ends all processes that still run (rule 5).
     void stop_all();
     void run_until(base::TimePoint end);
@@ -157,6 +163,7 @@ protected:
         std::uint32_t spins = 0;
         std::vector<Packet> socket_buffer;
         NodeCounters counters;
+        std::optional<std::size_t> core{};
     };
 
     // The process, made and destroyed.
@@ -198,10 +205,21 @@ private:
     struct Wake {
         std::size_t node = 0;
     };
-    using Payload = std::variant<std::monostate, Wake, Packet, OwnEvent>;
+    struct CoreFree {
+        std::size_t core = 0;
+    };
+    struct RunQueue {
+        Core core;
+        std::deque<std::size_t> nodes;  // While there are any, one CoreFree is scheduled.
+    };
+    using Payload = std::variant<std::monostate, Wake, CoreFree, Packet, OwnEvent>;
 
     void step();
     void on_wake(std::size_t node);
+    void run_deadline(std::size_t node);
+    void run_waiting(std::size_t node);
+    void wait_for_core(std::size_t node);
+    void on_core_free(std::size_t core);
     void on_arrival(Packet& packet);
     void check_spin(std::size_t node);
     void check_ledger(std::size_t node);
@@ -216,6 +234,7 @@ private:
     std::optional<telemetry::RecorderConfig> recording_;
     EventQueue<Payload> queue_;
     std::vector<Machine> machines_;
+    std::vector<RunQueue> cores_;
     std::map<base::EndpointId, std::size_t> by_id_;
     std::map<base::SocketAddr, std::size_t> by_addr_;
     std::uint16_t next_port_ = 20000;

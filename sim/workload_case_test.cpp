@@ -41,8 +41,7 @@ TEST_P(KeptCase, IsMended) {
     ASSERT_TRUE(kept) << kept.error().message;
     const WorkloadReport report = run_workload_twice(kept->options);
     EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine sim workload --case " << file;
-    // A step that does nothing may still be needed: the calm begins after the last one.
-    EXPECT_GT(2 * report.operations, kept->options.steps->size()) << "it does not do any more what it did";
+    EXPECT_EQ(report.operations, kept->options.steps->size()) << "a step does nothing any more: record the case again";
 }
 
 TEST(WorkloadCase, IsTheRunOfItsSeed) {

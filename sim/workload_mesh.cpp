@@ -65,7 +65,7 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     for (const auto& id : stack.cut_off(now))
         expect(id != stack.id(), "it cannot reach itself");
     (void)stack.turned_away();
-    (void)stack.node().lateness(now);
+    (void)stack.node().overload(now);
     expect(stack.node().members_of_type("gateway") <= rows.size(), "it has more gateways than members");
     expect(!stack.has_neighbor() || !stack.neighbors(now).empty(), "it has a neighbour that it does not list");
     expect(!stack.twin(now), "it takes somebody for another node with its key");
@@ -105,12 +105,6 @@ std::string set_load(Workload& w, std::size_t node, base::Rng& rng) {
                           rng.chance(0.5) ? 1000U : 0U, 0};
     w.stack(node).set_load(load, w.now());
     return std::to_string(load.cpu_millicores) + " millicores";
-}
-
-std::string timer_lag(Workload& w, std::size_t node, base::Rng& rng) {
-    const base::Duration lag = rng.between({}, std::chrono::milliseconds(150));
-    w.stack(node).on_timer_lag(lag, w.now());
-    return std::to_string(base::in_ms(lag)) + " ms";
 }
 
 std::string renew_ticket(Workload& w, std::size_t node, base::Rng&) {

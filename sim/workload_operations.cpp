@@ -34,7 +34,6 @@ constexpr std::array kOperations{
     Operation{"unwatch", 2, operation::unwatch,
               "Stack::unwatch Stack::unwatch_meshes Node::unwatch_mesh Node::unwatch_meshes"},
     Operation{"set_load", 3, operation::set_load, "Stack::set_load"},
-    Operation{"timer_lag", 2, operation::timer_lag, "Stack::on_timer_lag"},
     Operation{"renew_ticket", 2, operation::renew_ticket, "Stack::set_admission Stack::take_ticket Node::admit"},
     Operation{"trust", 2, operation::trust, "Stack::trust Stack::distrust Node::trust Node::distrust"},
     Operation{"revoke", 2, operation::revoke, "Stack::take_revocations Node::revoke"},

@@ -25,7 +25,6 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng);
 std::string watch(Workload& w, std::size_t node, base::Rng& rng);
 std::string unwatch(Workload& w, std::size_t node, base::Rng& rng);
 std::string set_load(Workload& w, std::size_t node, base::Rng& rng);
-std::string timer_lag(Workload& w, std::size_t node, base::Rng& rng);
 std::string renew_ticket(Workload& w, std::size_t node, base::Rng& rng);
 std::string revoke(Workload& w, std::size_t node, base::Rng& rng);
 std::string trust(Workload& w, std::size_t node, base::Rng& rng);

@@ -55,14 +55,6 @@ def a_console_shows_them(home):
         cli.wait_until(lambda: console.get("/api/world")["verdict"]["text"].startswith("no problem is known"), 60, "no alert")
 
 
-def many_nodes_run_with_huge_pages_in_the_same_process(home):
-    with cli.Program(home, "up", "--in-process", "500", "--meshes", "25", "--no-console", "--json") as up:
-        pid = json.loads(up.line(180))["pid"]
-        assert pid == up.proc.pid
-        assert b"glibc.malloc.hugetlb=1" in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
-        assert up.end(signal.SIGTERM, 60) == 0, up.errors()
-
-
 def what_does_not_fit_is_refused(home):
     done = subprocess.run([cli.BIN / "grapevine", "up", "--in-process", "1000"], env=cli.clean_environment(home), text=True,
                           capture_output=True, timeout=60, check=False,
@@ -76,5 +68,4 @@ def what_does_not_fit_is_refused(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([converges_and_ends, commands_reach_the_nodes, a_node_of_another_process_leaves_them_converged,
-                       a_console_shows_them, many_nodes_run_with_huge_pages_in_the_same_process,
-                       what_does_not_fit_is_refused]))
+                       a_console_shows_them, what_does_not_fit_is_refused]))

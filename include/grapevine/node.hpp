@@ -102,7 +102,7 @@ struct DirectoryEntry {
     std::uint32_t memory_budget_kib = 0;
     std::uint64_t messages_sent = 0;  ///< On its mesh's topic.
     std::uint64_t messages_received = 0;
-    std::string version;  ///< Of grapevine that it runs, "0.2.0". Empty: release 0.1.0, which did not tell.
+    std::string version;  ///< Of grapevine that it runs, "0.2.0".
 };
 
 struct NodeEvent {

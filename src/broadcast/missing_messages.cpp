@@ -23,12 +23,6 @@ MissingMessages::Noted MissingMessages::note(const MessageId& id, const Announce
     if (std::any_of(announcers.begin(), announcers.end(), same)) return Noted::repeated;
     if (announcers.size() >= limits_.announcers_max) return Noted::refused;
     announcers.push_back(announcer);
-    Entry& entry = found->second;
-    if (entry.taken.asked == 0 && due < entry.due) {
-        std::rotate(announcers.begin(), announcers.end() - 1, announcers.end());
-        timers_.erase({entry.due, entry.sequence, id});
-        schedule(id, entry, due);
-    }
     return Noted::noted;
 }
 

@@ -47,8 +47,7 @@ public:
     explicit MissingMessages(const MissingLimits& limits) : limits_(limits) {}
 
     enum class Noted { noted, repeated, refused };
-    // The first announcement of an id sets when it is due. A later one that is due sooner goes first, unless somebody
-    // was asked already.
+    // The first announcement of an id sets when it is due.
     Noted note(const MessageId& id, const Announcer& announcer, TimePoint due);
     // Ends the entry; all its announcers that are still there, in order of arrival.
     struct Taken {

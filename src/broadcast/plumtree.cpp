@@ -47,8 +47,7 @@ Plumtree::Plumtree(const EndpointId& self, const Config& config, telemetry::Ledg
     : self_(self),
       config_(config),
       store_(config.id_retention, config.message_retention, config.store, ledger),
-      missing_(config.missing),
-      pull_(config.pull) {
+      missing_(config.missing) {
     GRAPEVINE_ASSERT(config.message_bytes_max >= wire::kGossipMessageMin, "the limit has a minimum (iroh-gossip)");
     GRAPEVINE_ASSERT(config.graft_timeout_2 > Duration::zero(), "asking again at once would spin");
 }
@@ -61,7 +60,7 @@ std::size_t Plumtree::content_max() const {
     return content;
 }
 
-base::Result<Receipt> Plumtree::broadcast(base::Bytes content, wire::ScopeKind scope, TimePoint now, Effects& out) {
+base::Result<Receipt> Plumtree::broadcast(base::Bytes content, wire::ScopeKind scope, base::Now now, Effects& out) {
     if (content.size() > content_max()) {
         ++counters_.broadcasts_refused;
         return base::invalid("gossip content: " + std::to_string(content.size()) + " bytes, at most " +
@@ -83,7 +82,7 @@ base::Result<Receipt> Plumtree::broadcast(base::Bytes content, wire::ScopeKind s
     return Receipt{id, Novelty::fresh};
 }
 
-void Plumtree::on_message(const EndpointId& from, wire::BroadcastMessage message, TimePoint now, Effects& out) {
+void Plumtree::on_message(const EndpointId& from, wire::BroadcastMessage message, base::Now now, Effects& out) {
     if (std::holds_alternative<wire::Gossip>(message))
         ++quality_.payload_received;
     else
@@ -92,10 +91,10 @@ void Plumtree::on_message(const EndpointId& from, wire::BroadcastMessage message
     std::visit([&](auto& m) { on(from, std::move(m), now, out); }, message);
 }
 
-void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now, Effects& out) {
+void Plumtree::on(const EndpointId& from, wire::Gossip&& message, base::Now now, Effects& out) {
     // The look-up comes before the hash: duplicates are common and cheap to know.
     if (store_.seen(message.id, now)) {
-        on_duplicate(from, now, out);
+        on_duplicate(from, out);
         return;
     }
     if (id_of(message.content) != message.id) {
@@ -111,28 +110,10 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, TimePoint now,
 }
 
 // Answered even when the link is lazy already: then the sender does not know yet.
-void Plumtree::on_duplicate(const EndpointId& from, TimePoint now, Effects& out) {
+void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
     ++quality_.duplicates;
-    if (holds_tree(now) && link(from) == LinkState::eager) return;
-    if (!pulls()) set_link(from, LinkState::lazy, out);
+    set_link(from, LinkState::lazy, out);
     prune(from, out);
-}
-
-// A node that ends to pull goes back into the tree by the way that the last message has come.
-void Plumtree::say_if_changed(Pulling before, const EndpointId& way, Effects& out) {
-    if (before == pulling()) return;
-    if (!pulls()) {
-        ++counters_.grafts_sent;
-        return send(way, wire::Graft{std::nullopt, wire::Round{0}}, out);
-    }
-    for (const Link& link : links_)
-        say_pulling(link.peer, out);
-}
-
-void Plumtree::say_pulling(const EndpointId& peer, Effects& out) {
-    ++counters_.grafts_sent;
-    send(peer, wire::Graft{std::nullopt, wire::Round{0}}, out);
-    prune(peer, out);
 }
 
 void Plumtree::prune(const EndpointId& peer, Effects& out) {
@@ -140,24 +121,16 @@ void Plumtree::prune(const EndpointId& peer, Effects& out) {
     send(peer, wire::Prune{}, out);
 }
 
-void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out) {
+void Plumtree::accept(const EndpointId& from, wire::Gossip message, base::Now now, Effects& out) {
     const wire::Scope received = message.scope;
     message.scope.round = next_round(message.scope.round);
     const MissingMessages::Taken taken = missing_.take(message.id);
     std::vector<EndpointId> holders = {from};
     for (const Announcer& announcer : taken.announcers)
-        if (announcer.round <= received.round || pulls()) holders.push_back(announcer.peer);
+        if (announcer.round <= received.round) holders.push_back(announcer.peer);
     push(message, holders, now, out);
-    if (pulls() && taken.asked == 0 && !pull_.floods(received.round)) prune(from, out);
-    if (!pulls() && quiet_before(now)) optimize(from, message.scope.round, taken, out);
-    const Pulling before = pulling();
-    pull_.on_first_copy(from, received.round);
-    say_if_changed(before, from, out);
+    if (quiet_before(now)) optimize(from, message.scope.round, taken, out);
     accepted_at_ = now;
-    const Duration share = config_.dispatch_timeout_busy / static_cast<std::int64_t>(config_.busy_messages);
-    busy_.add(share, 4 * config_.dispatch_timeout_busy, now);
-    // It outlasts the pauses of a slow mesh, which are just when grafts fall due.
-    crowd_.add(kCrowdPerMessage, 5 * kCrowd * kCrowdPerMessage, now);
 
     ++quality_.deliveries;
     quality_.delivery_hop = received.round.value;
@@ -167,13 +140,8 @@ void Plumtree::accept(const EndpointId& from, wire::Gossip message, TimePoint no
     store_.insert(std::move(message), now);
 }
 
-bool Plumtree::holds_tree(TimePoint now) const {
-    return slowness_ > config_.hold_tree_above && crowd_.level(now) > kCrowd * kCrowdPerMessage &&
-           std::ranges::count(links_, LinkState::eager, &Link::state) > 0;
-}
-
-bool Plumtree::quiet_before(TimePoint now) const {
-    return !accepted_at_ || now - *accepted_at_ >= config_.optimization_quiet + slowness_;
+bool Plumtree::quiet_before(base::Now now) const {
+    return !accepted_at_ || now - *accepted_at_ >= now.stretch(config_.optimization_quiet);
 }
 
 // Section 3.8: the best announcer is worth a place in the tree if it is nearer to the author by the threshold.
@@ -196,20 +164,14 @@ void Plumtree::optimize(const EndpointId& sender, wire::Round round, const Missi
     prune(sender, out);
 }
 
-void Plumtree::on(const EndpointId& from, wire::Prune&&, TimePoint now, Effects& out) {
-    if (Link* link = find(from); link != nullptr && link->grafted_at == now) {
-        const Pulling before = pulling();
-        pull_.on_neighbor_began();
-        say_if_changed(before, from, out);
-    }
+void Plumtree::on(const EndpointId& from, wire::Prune&&, base::Now, Effects& out) {
     ++counters_.prunes_received;
     set_link(from, LinkState::lazy, out);
 }
 
-void Plumtree::on(const EndpointId& from, wire::Graft&& message, TimePoint now, Effects& out) {
+void Plumtree::on(const EndpointId& from, wire::Graft&& message, base::Now now, Effects& out) {
     ++counters_.grafts_received;
     set_link(from, LinkState::eager, out);
-    if (Link* link = find(from); link != nullptr && !message.id) link->grafted_at = now;
     if (!message.id) return;
     const wire::Gossip* cached = store_.find(*message.id, now);
     if (cached == nullptr || body_bytes(*cached) >= config_.message_bytes_max) {
@@ -220,34 +182,32 @@ void Plumtree::on(const EndpointId& from, wire::Graft&& message, TimePoint now, 
     send(from, *cached, out);
 }
 
-void Plumtree::on(const EndpointId& from, wire::IHave&& message, TimePoint now, Effects& out) {
+void Plumtree::on(const EndpointId& from, wire::IHave&& message, base::Now now, Effects&) {
     counters_.announcements_received += message.messages.size();
     if (!is_neighbor(from)) return;
-    if (now < newcomer_until_ && link(from) == LinkState::eager && links_.size() == 1) {
+    if (now.time() < newcomer_until_ && link(from) == LinkState::eager && links_.size() == 1) {
         newcomer_until_ = now;
         if (message.messages.size() > config_.newcomer_fetches_max) return;
     }
     for (const wire::Announcement& announcement : message.messages) {
         if (store_.seen(announcement.id, now)) continue;
         const Announcer announcer{from, announcement.round};
-        const TimePoint due = pulls() ? now + pull_.wait_for_nearer(announcement.round) : now + config_.graft_timeout_1;
+        const TimePoint due = now + now.stretch(config_.graft_timeout_1);
         if (missing_.note(announcement.id, announcer, due) == MissingMessages::Noted::refused)
             ++counters_.announcements_refused;
     }
-    if (pulls()) graft_due(now, out);
 }
 
 // Whole to eager links, announced to lazy ones; not to peers that have it.
-void Plumtree::push(const wire::Gossip& message, const std::vector<EndpointId>& holders, TimePoint now, Effects& out) {
+void Plumtree::push(const wire::Gossip& message, const std::vector<EndpointId>& holders, base::Now now, Effects& out) {
     if (body_bytes(message) >= config_.message_bytes_max) {
         ++counters_.oversize_forwards;
         return;
     }
-    const bool floods = message.scope.kind == wire::ScopeKind::swarm ? pull_.floods(message.scope.round) : pulls();
     std::vector<EndpointId> eager;
     for (Link& link : links_) {
         if (std::find(holders.begin(), holders.end(), link.peer) != holders.end()) continue;
-        if (link.state == LinkState::eager || floods)
+        if (link.state == LinkState::eager)
             eager.push_back(link.peer);
         else if (message.scope.kind == wire::ScopeKind::swarm)
             announce(link, {message.id, message.scope.round}, now);
@@ -256,18 +216,15 @@ void Plumtree::push(const wire::Gossip& message, const std::vector<EndpointId>& 
     if (!eager.empty()) out.emplace_back(std::in_place_type<SendBroadcast>, std::move(eager), message);
 }
 
-void Plumtree::announce(Link& link, const wire::Announcement& announcement, TimePoint now) {
+void Plumtree::announce(Link& link, const wire::Announcement& announcement, base::Now now) {
     if (link.queue.size() >= config_.lazy_queue_max) {
         link.queue.erase(link.queue.begin());
         ++counters_.lazy_queue_dropped;
     }
     link.queue.push_back(announcement);
     if (dispatch_at_) return;
-    const bool is_busy = busy_.level(now) > config_.dispatch_timeout_busy;
-    const auto steady = static_cast<std::int64_t>(std::max(store_.seen_count(), kSteadyFrom) - kSteadyFrom);
-    dispatch_at_ = now + std::max({is_busy ? config_.dispatch_timeout_busy : config_.dispatch_timeout,
-                                   std::min(steady * config_.dispatch_timeout_steady, kSteadyWaitMax),
-                                   holds_tree(now) ? slowness_ / 3 : Duration{}});
+    const Duration wait = kDispatchPerMessage * static_cast<std::int64_t>(store_.seen_count());
+    dispatch_at_ = now + now.stretch(std::max(config_.dispatch_timeout, std::min(wait, config_.dispatch_timeout_max)));
 }
 
 void Plumtree::dispatch(Effects& out) {
@@ -303,17 +260,16 @@ bool Plumtree::has_enough_eager() const {
     return eager >= (store_.seen_count() > 0 ? std::size_t{1} : config_.eager_enough);
 }
 
-void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoint now, Effects& out) {
+void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, base::Now now, Effects& out) {
     if (peer == self_ || is_neighbor(peer)) return;
     const LinkState state = role == NeighborRole::spare && has_enough_eager() ? LinkState::lazy : LinkState::eager;
     links_.push_back({peer, state, {}});
     if (!newcomer_until_) newcomer_until_ = now + kCatchUpWithin;
     out.emplace_back(LinkStateChanged{peer, state});
-    if (pulls()) say_pulling(peer, out);
     for (const wire::Announcement& recent : store_.recent(config_.catch_up_age, kCatchUpMax, now))
         announce(links_.back(), recent, now);
-    if (!links_.back().queue.empty())  // However slow the mesh is: no tree brings these.
-        dispatch_at_ = std::min(*dispatch_at_, now + std::max(config_.dispatch_timeout, config_.dispatch_timeout_busy));
+    if (!links_.back().queue.empty())  // No tree brings these.
+        dispatch_at_ = std::min(*dispatch_at_, now + config_.dispatch_timeout);
 }
 
 // Section 3.7: the failed neighbour goes, and with it what it announced.
@@ -324,29 +280,22 @@ void Plumtree::on_neighbor_down(const EndpointId& peer) {
     if (std::none_of(links_.begin(), links_.end(), waits)) dispatch_at_.reset();
 }
 
-void Plumtree::on_deadline(TimePoint now, Effects& out) {
+void Plumtree::on_deadline(base::Now now, Effects& out) {
     store_.expire(now);
     if (dispatch_at_ && *dispatch_at_ <= now) dispatch(out);
     graft_due(now, out);
 }
 
-void Plumtree::graft_due(TimePoint now, Effects& out) {
-    while (const auto due =
-               missing_.pop_due(now - graft_delay(), now + config_.graft_timeout_2 + slowness_ - graft_delay())) {
-        const bool is_held = !pulls() && holds_tree(now) && link(due->announcer.peer) != LinkState::eager;
-        const bool is_once = pulls() || is_held;
-        if (is_held) ++counters_.grafts_while_held;
-        if (!is_once) set_link(due->announcer.peer, LinkState::eager, out);
+void Plumtree::graft_due(base::Now now, Effects& out) {
+    while (const auto due = missing_.pop_due(now, now + now.stretch(config_.graft_timeout_2))) {
+        set_link(due->announcer.peer, LinkState::eager, out);
         ++counters_.grafts_sent;
         send(due->announcer.peer, wire::Graft{due->id, due->announcer.round}, out);
-        if (is_once) prune(due->announcer.peer, out);
     }
 }
 
 std::optional<TimePoint> Plumtree::next_deadline() const {
-    auto graft_at = missing_.next_deadline();
-    if (graft_at) *graft_at += graft_delay();
-    return base::earliest(base::earliest(dispatch_at_, graft_at), store_.next_deadline());
+    return base::earliest(base::earliest(dispatch_at_, missing_.next_deadline()), store_.next_deadline());
 }
 
 void Plumtree::set_link(const EndpointId& peer, LinkState state, Effects& out) {

@@ -29,13 +29,7 @@
 // - A new neighbour is told of the messages of the last catch_up_age, as a lazy peer is. So a node that was cut off for
 //   a moment gets what it lacks, whoever takes it in, and a newcomer the latest few; who has them asks for nothing.
 //   If a newcomer's first neighbour tells it of more than newcomer_fetches_max, it asks for none.
-// - In a large swarm with many senders, a node pulls (pull_policy.hpp). It answers each whole message by Prune, asks
-//   for an announced one at once, and sends a Prune behind the Graft. Its own links then only say who wants its
-//   messages.
-// - Grafts wait longer while the mesh is slow (base/slowness.hpp): a missing message is probably on its way.
-// - If it is slower than hold_tree_above and crowded with messages, a node that has an eager link *holds the tree*: it
-//   asks for a missing message without keeping the link, a duplicate makes no link lazy, and announcements are gathered
-//   for a third of the slowness. Else each message would cut a cycle at another place, and each repair make new cycles.
+// - Grafts and batches of announcements wait longer while this node is short of CPU time (base/timeout.hpp).
 // - An id that does not match its content is dropped and counted, its sender's link unchanged.
 // - Hop counts saturate. What would not fit a frame after the count grew is not forwarded, and counted.
 // - All tables are bounded; see the limits here, in message_store.hpp and in missing_messages.hpp.
@@ -47,12 +41,10 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "base/leaky_bucket.hpp"
 #include "base/result.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "broadcast/message_store.hpp"
 #include "broadcast/missing_messages.hpp"
-#include "broadcast/pull_policy.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/gossip.hpp"
 
@@ -65,11 +57,7 @@ using namespace std::chrono_literals;
 inline constexpr std::size_t kLazyQueueMax = 1024;
 // Messages that a new neighbour is told of, the latest ones; as many as fill one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
-// A topic is crowded while it has had kCrowd messages more than one in each kCrowdPerMessage. Our own choice.
-inline constexpr int kCrowd = 12;
-inline constexpr Duration kCrowdPerMessage = 250ms;
-inline constexpr std::size_t kSteadyFrom = 64;
-inline constexpr Duration kSteadyWaitMax = 800ms;  // Less than gateways wait for each other on the backbone.
+inline constexpr Duration kDispatchPerMessage = 5ms;  // See Config::dispatch_timeout_max. Our own choice.
 
 struct Config {
     // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
@@ -77,13 +65,9 @@ struct Config {
     Duration graft_timeout_1 = 120ms;
     Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
     Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
-    // Ours: the same while more than `busy_messages` come within this time. Each batch costs a packet on every lazy
-    // link, so a longer one saves CPU time. It costs redundancy: 3 % more at 50 ms, where 100 nodes all send at once.
-    Duration dispatch_timeout_busy = 5ms;
-    std::size_t busy_messages = 3;
-    // Ours, for a topic that is in no hurry: a batch waits so long for each message of the last id_retention, beyond
-    // kSteadyFrom of them, and kSteadyWaitMax at most. A broken tree is mended as much later, and hardly optimised.
-    Duration dispatch_timeout_steady{};
+    // Ours. A batch costs a packet on every lazy link. So it waits kDispatchPerMessage for each message of the last
+    // id_retention, up to this time. A broken tree is mended as much later.
+    Duration dispatch_timeout_max = 5ms;
     // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
     // hops.
     wire::Round optimization_threshold{2};
@@ -91,13 +75,10 @@ struct Config {
     std::size_t eager_enough = 4;         // Ours: of at most 6 links; fewer saves duplicates but costs hops.
     Duration catch_up_age = 5s;           // Ours: a new neighbour is told of messages up to this old.
     std::size_t newcomer_fetches_max = kCatchUpMax;
-    // Ours. Only for a topic whose traffic ebbs by itself: where all links are still eager, they stay so meanwhile.
-    Duration hold_tree_above = Duration::max();
     Duration message_retention = 30s;                         // iroh.
     Duration id_retention = 90s;                              // iroh.
     std::size_t message_bytes_max = wire::kGossipMessageMax;  // A body sent is smaller than this (iroh's rule).
     std::size_t lazy_queue_max = kLazyQueueMax;
-    PullConfig pull;
     StoreLimits store;
     MissingLimits missing;
 };
@@ -158,7 +139,6 @@ struct Counters {
     std::uint64_t announcements_received = 0;  // Ids in IHave messages.
     std::uint64_t prunes_sent = 0;
     std::uint64_t grafts_sent = 0;
-    std::uint64_t grafts_while_held = 0;  // Of them: those that kept no link, because the tree was held.
     std::uint64_t announcements_sent = 0;
     std::uint64_t grafts_unanswered = 0;  // A graft named what is no longer cached.
     std::uint64_t optimizations = 0;
@@ -184,14 +164,12 @@ public:
     Plumtree(const EndpointId& self, const Config& config, telemetry::Ledger& ledger);
 
     // Refused with ErrorCode::invalid when the content is larger than content_max().
-    base::Result<Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, TimePoint now, Effects& out);
-    void on_message(const EndpointId& from, wire::BroadcastMessage message, TimePoint now, Effects& out);
-    void on_neighbor_up(const EndpointId& peer, NeighborRole role, TimePoint now, Effects& out);
+    base::Result<Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::Now now, Effects& out);
+    void on_message(const EndpointId& from, wire::BroadcastMessage message, base::Now now, Effects& out);
+    void on_neighbor_up(const EndpointId& peer, NeighborRole role, base::Now now, Effects& out);
     void on_neighbor_down(const EndpointId& peer);
 
-    // Added to the timeouts of grafts, also to those that run.
-    void set_slowness(Duration slowness) { slowness_ = slowness; }
-    void on_deadline(TimePoint now, Effects& out);
+    void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
     // Largest content whose frame a sender may send, round 0.
@@ -200,7 +178,6 @@ public:
     // Absent for a peer that is no neighbour.
     [[nodiscard]] std::optional<LinkState> link(const EndpointId& peer) const;
     [[nodiscard]] std::vector<EndpointId> peers(LinkState state) const;
-    [[nodiscard]] bool pulls() const { return pull_.pulls(); }
     [[nodiscard]] const Quality& quality() const { return quality_; }
     void reset_quality() { quality_ = {}; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -208,33 +185,25 @@ public:
     [[nodiscard]] const MissingMessages& missing() const { return missing_; }
 
 private:
-    enum class Pulling : std::uint8_t { no, yes };
-    [[nodiscard]] Pulling pulling() const { return pulls() ? Pulling::yes : Pulling::no; }
-
     struct Link {
         EndpointId peer;
         LinkState state = LinkState::eager;
-        std::vector<wire::Announcement> queue;    // Waits for dispatch_at_.
-        TimePoint grafted_at = TimePoint::min();  // By the peer, without an id.
+        std::vector<wire::Announcement> queue;  // Waits for dispatch_at_.
     };
 
-    void on(const EndpointId& from, wire::Gossip&& message, TimePoint now, Effects& out);
-    void on(const EndpointId& from, wire::Prune&& message, TimePoint now, Effects& out);
-    void on(const EndpointId& from, wire::Graft&& message, TimePoint now, Effects& out);
-    void on(const EndpointId& from, wire::IHave&& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, wire::Gossip&& message, base::Now now, Effects& out);
+    void on(const EndpointId& from, wire::Prune&& message, base::Now now, Effects& out);
+    void on(const EndpointId& from, wire::Graft&& message, base::Now now, Effects& out);
+    void on(const EndpointId& from, wire::IHave&& message, base::Now now, Effects& out);
 
-    void on_duplicate(const EndpointId& from, TimePoint now, Effects& out);
-    void accept(const EndpointId& from, wire::Gossip message, TimePoint now, Effects& out);
-    [[nodiscard]] Duration graft_delay() const { return pulls() ? Duration{} : slowness_; }
-    [[nodiscard]] bool holds_tree(TimePoint now) const;
-    [[nodiscard]] bool quiet_before(TimePoint now) const;
+    void on_duplicate(const EndpointId& from, Effects& out);
+    void accept(const EndpointId& from, wire::Gossip message, base::Now now, Effects& out);
+    [[nodiscard]] bool quiet_before(base::Now now) const;
     [[nodiscard]] bool has_enough_eager() const;
     void optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken, Effects& out);
-    void push(const wire::Gossip& message, const std::vector<EndpointId>& holders, TimePoint now, Effects& out);
-    void announce(Link& link, const wire::Announcement& announcement, TimePoint now);
-    void graft_due(TimePoint now, Effects& out);
-    void say_pulling(const EndpointId& peer, Effects& out);
-    void say_if_changed(Pulling before, const EndpointId& way, Effects& out);
+    void push(const wire::Gossip& message, const std::vector<EndpointId>& holders, base::Now now, Effects& out);
+    void announce(Link& link, const wire::Announcement& announcement, base::Now now);
+    void graft_due(base::Now now, Effects& out);
     void prune(const EndpointId& peer, Effects& out);
     void dispatch(Effects& out);
     void deliver(const EndpointId& from, const wire::Gossip& message, wire::Scope scope, Effects& out);
@@ -248,13 +217,9 @@ private:
     std::vector<Link> links_;  // In order of arrival; as many as the active view holds.
     MessageStore store_;
     MissingMessages missing_;
-    PullPolicy pull_;
     std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
     std::optional<TimePoint> dispatch_at_;
-    base::LeakyBucket busy_;  // Both count messages.
-    base::LeakyBucket crowd_;
     std::optional<TimePoint> accepted_at_;  // The latest first copy of a swarm message.
-    Duration slowness_{};
     Quality quality_;
     Counters counters_;
 };

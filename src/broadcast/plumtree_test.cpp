@@ -279,7 +279,7 @@ TEST_F(PlumtreeTest, AnnouncementsAreBatchedAndChunked) {
 
 TEST_F(PlumtreeTest, SteadyTrafficIsAnnouncedInFewerBatches) {
     Config config;
-    config.dispatch_timeout_steady = 10ms;
+    config.dispatch_timeout_max = 800ms;
     make(config);
     up({1});
     receive(1, wire::Prune{});
@@ -287,13 +287,13 @@ TEST_F(PlumtreeTest, SteadyTrafficIsAnnouncedInFewerBatches) {
         std::size_t batches = 0;
         for (Duration now = from; now < from + 1min; now += pause) {
             broadcast(std::to_string(now.count()), ScopeKind::swarm, now);
-            batches += deadline(now + 5ms).size();
+            batches += deadline(now + pause - 1ms).size();
         }
         return batches;
     };
-    EXPECT_EQ(batches_of_a_minute(0min, 2s), 30U) << "each of few is announced at once";
+    EXPECT_EQ(batches_of_a_minute(0min, 2s), 30U) << "each of few has a batch of its own";
     EXPECT_GT(batches_of_a_minute(1min, 100ms), 80U);
-    EXPECT_NEAR(static_cast<double>(batches_of_a_minute(2min, 100ms)), 1min / (kSteadyWaitMax + 100ms), 1);
+    EXPECT_NEAR(static_cast<double>(batches_of_a_minute(2min, 100ms)), 1min / 900ms, 1);
 }
 
 TEST_F(PlumtreeTest, TheSameContentWithinTheRetentionIsOneMessage) {
@@ -368,67 +368,13 @@ TEST_F(PlumtreeTest, TheLazyQueueDropsItsOldest) {  // Invariant 5.
     EXPECT_EQ(tree_->counters().lazy_queue_dropped, 1U);
 }
 
-TEST_F(PlumtreeTest, AGraftWaitsLongerWhileTheMeshIsSlow) {
+TEST_F(PlumtreeTest, AGraftWaitsLongerUnderLoad) {
     make();
     up({1});
-    receive(1, wire::IHave{{{id_of("a"), Round{0}}}});
-    tree_->set_slowness(1s);
-    EXPECT_EQ(deadline(1119ms), Effects{});
-    EXPECT_EQ(tree_->next_deadline(), at(1120ms));
-    EXPECT_EQ(deadline(1120ms), Effects{send(1, wire::Graft{id_of("a"), Round{0}})});
-}
-
-// Very slow and crowded until 3 s. Peer 1 is eager, 2 is lazy.
-struct HeldTreeTest : PlumtreeTest {
-    void crowd(Duration hold_tree_above = 1s) {
-        Config config;
-        config.hold_tree_above = hold_tree_above;
-        make(config);
-        up({1, 2});
-        receive(2, wire::Prune{});
-        for (int i = 0; i < 2 * kCrowd; ++i)
-            receive(1, gossip(std::to_string(i), 0));
-        deadline(5ms);
-        tree_->set_slowness(1500ms);
-        receive(2, wire::IHave{{{id_of("a"), Round{0}}}}, 5ms);
-    }
-};
-
-TEST_F(HeldTreeTest, FetchesAndChangesNoLink) {
-    crowd();
-    EXPECT_EQ(deadline(1625ms), (Effects{send(2, wire::Graft{id_of("a"), Round{0}}), send(2, wire::Prune{})}));
-    receive(2, gossip("a", 0), 2s);
-    EXPECT_EQ(receive(1, gossip("a", 0), 2s), Effects{});
-    EXPECT_EQ(tree_->link(peer(1)), LinkState::eager);
-    EXPECT_EQ(tree_->link(peer(2)), LinkState::lazy);
-    EXPECT_EQ(tree_->counters().grafts_while_held, 1U);
-}
-
-TEST_F(HeldTreeTest, GathersAnnouncementsForLonger) {
-    crowd();
-    receive(1, gossip("b", 0), 1s);
-    EXPECT_EQ(tree_->next_deadline(), at(1500ms));
-}
-
-TEST_F(HeldTreeTest, IsRepairedOnceTheCrowdHasGone) {
-    crowd();
-    deadline(3s);
-    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
-}
-
-TEST_F(HeldTreeTest, TakesInANodeThatIsOutOfIt) {
-    crowd();
-    receive(1, wire::Prune{}, 1s);
-    deadline(1625ms);
-    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
-}
-
-TEST_F(HeldTreeTest, IsNotThatOfAnApplication) {
-    crowd(Config{}.hold_tree_above);
-    receive(1, gossip("b", 0), 1s);
-    EXPECT_EQ(tree_->next_deadline(), at(1005ms));
-    deadline(1625ms);
-    EXPECT_EQ(tree_->link(peer(2)), LinkState::eager);
+    Effects out;
+    tree_->on_message(peer(1), wire::IHave{{{id_of("a"), Round{0}}}}, {at(0s), 4}, out);
+    EXPECT_EQ(tree_->next_deadline(), at(480ms));
+    EXPECT_EQ(deadline(480ms), Effects{send(1, wire::Graft{id_of("a"), Round{0}})});
 }
 
 TEST_F(PlumtreeTest, OnlyANewcomerPassesOverALongPast) {

@@ -66,8 +66,8 @@ json::array usage_of(const SoakReport& report) {
 
 json::object counts_of(const SoakReport& report) {
     json::object out;
-    for (const Verdict verdict :
-         {Verdict::passed, Verdict::not_noticed, Verdict::noticed_falsely, Verdict::not_healed, Verdict::skipped}) {
+    for (const Verdict verdict : {Verdict::passed, Verdict::not_noticed, Verdict::noticed_falsely, Verdict::not_healed,
+                                  Verdict::skipped, Verdict::inconclusive}) {
         std::string key(name(verdict));
         std::replace(key.begin(), key.end(), ' ', '_');
         out[key] = report.count(verdict);

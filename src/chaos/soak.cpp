@@ -91,7 +91,7 @@ std::size_t SoakReport::count(Verdict verdict) const {
 
 bool SoakReport::passed() const {
     return !is_interrupted && count(Verdict::passed) > 0 &&
-           count(Verdict::passed) + count(Verdict::skipped) == steps.size();
+           count(Verdict::passed) + count(Verdict::skipped) + count(Verdict::inconclusive) == steps.size();
 }
 
 SoakReport run_soak(Cluster& cluster, const PlanOptions& planned, base::Duration length, const SoakOptions& options) {

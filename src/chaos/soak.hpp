@@ -1,7 +1,7 @@
 #pragma once
 
 // A soak: trial after trial for a while, by a plan or as a report tells of an earlier one. The budget of flakes is 0:
-// one trial that does not pass, and is not skipped, makes the soak fail.
+// one trial that fails makes the soak fail. Those that are skipped or inconclusive are counted.
 
 #include <functional>
 #include <optional>

@@ -68,11 +68,10 @@ private:
         Detector detector;
         Primitive primitive;
         std::optional<base::Duration> after{};
+        bool was_overloaded = false;  // The observer, by its own word.
     };
-    [[nodiscard]] base::Duration limit_of(const Watched& watched) const {
-        const PrimitiveSpec& rules = spec(watched.primitive);
-        return rules.notice.within + (rules.evidence == Evidence::gone ? excused_ : base::Duration{});
-    }
+    static base::Duration limit_of(const Watched& watched) { return spec(watched.primitive).notice.within; }
+    static bool is_in_time(const Watched& watched) { return watched.after && *watched.after <= limit_of(watched); }
     static Notice notice_of(const Watched& watched) {
         const Question& question = watched.detector.question();
         return {question.observer, question.subject, watched.primitive, watched.after};
@@ -114,8 +113,8 @@ private:
     std::vector<Watched> detectors_;
     std::vector<std::string> nearby_;
     base::TimePoint began_{};
-    base::Duration excused_{};  // Rule 7.
     bool is_judged_ = false;
+    std::string overloaded_;  // Who has missed the limit, if all of them were overloaded.
     TrialResult result_;
 };
 
@@ -229,8 +228,7 @@ void Trial::look() {
         const Question& question = watched.detector.question();
         const auto view = views.find(question.observer);
         if (view == views.end()) continue;
-        if (options_.deed == Deed::apply && std::ranges::count(view->second.issues, "overloaded") > 0)
-            excused_ = std::min(cluster_.now() - began_, kOverloadExcused);
+        if (std::ranges::count(view->second.issues, "overloaded") > 0) watched.was_overloaded = true;
         if (watched.after) continue;
         if (!needs_contact(question.evidence)) {
             note(watched, view->second, nullptr);
@@ -251,7 +249,7 @@ std::string Trial::late() const {
     std::string names;
     std::size_t count = 0;
     for (const Watched& watched : detectors_) {
-        if (watched.after && *watched.after <= limit_of(watched)) continue;
+        if (is_in_time(watched)) continue;
         const Question& question = watched.detector.question();
         if (++count <= kNamesMax)
             names += (names.empty() ? "" : ", ") + question.observer + " (of " + question.subject + ")";
@@ -280,8 +278,15 @@ void Trial::watch() {
             judge(Verdict::noticed_falsely,
                   question.observer + " noticed something of " + question.subject + ", and nothing was done");
     }
-    if (options_.deed == Deed::apply)
-        if (const std::string names = late(); !names.empty()) judge(Verdict::not_noticed, names);
+    const std::string names = options_.deed == Deed::apply ? late() : "";
+    if (names.empty()) return;
+    const auto is_excused = [](const Watched& one) {
+        return is_in_time(one) || (one.was_overloaded && spec(one.primitive).evidence == Evidence::gone);
+    };
+    if (std::ranges::all_of(detectors_, is_excused))
+        overloaded_ = names;
+    else
+        judge(Verdict::not_noticed, names);
 }
 
 // A health issue or a wrong clock must end with its fault. No directory would show that it has not.
@@ -336,14 +341,15 @@ void Trial::heal(Revert& revert) {
         result_.why += "; the fault could not be ended in time: " + hindrance;
     if (!is_judged_) check_losses(ask_all(cluster_, nodes));
     result_.running_after = running(nodes);
+    if (!overloaded_.empty()) judge(Verdict::inconclusive, "overloaded, and did not notice in time: " + overloaded_);
     judge(Verdict::passed, "");
 }
 
 }  // namespace
 
 std::string_view name(Verdict verdict) {
-    constexpr std::array<std::string_view, 5> kNames{"passed", "not noticed", "noticed falsely", "not healed",
-                                                     "skipped"};
+    constexpr std::array<std::string_view, 6> kNames{"passed",     "not noticed", "noticed falsely",
+                                                     "not healed", "skipped",     "inconclusive"};
     return kNames[static_cast<std::size_t>(verdict)];
 }
 

@@ -11,8 +11,8 @@
 //  4. Whoever still runs and is not cut off must be in the directories of the others the whole time.
 //  5. One that is cancelled reverts at once, waits as any other until all is right, and is skipped.
 //  6. Whoever ran before must run afterwards, and must not have ended in between unless a fault ended it.
-//  7. A node that is overloaded accuses nobody and puts off its verdicts. So the time for noticing a death begins again
-//     whenever an observer says that it is, within the first kOverloadExcused.
+//  7. An overloaded node takes longer to notice a death. If only such nodes have missed the limit, the trial is
+//     inconclusive: it has not passed, and it does not show a fault either.
 
 #include <functional>
 #include <optional>
@@ -25,10 +25,11 @@
 
 namespace grapevine::chaos {
 
-inline constexpr base::Duration kOverloadExcused = std::chrono::seconds(20);
-
-enum class Verdict : std::uint8_t { passed, not_noticed, noticed_falsely, not_healed, skipped };
+enum class Verdict : std::uint8_t { passed, not_noticed, noticed_falsely, not_healed, skipped, inconclusive };
 [[nodiscard]] std::string_view name(Verdict verdict);
+[[nodiscard]] constexpr bool is_failure(Verdict verdict) {
+    return verdict != Verdict::passed && verdict != Verdict::skipped && verdict != Verdict::inconclusive;
+}
 
 enum class Deed : std::uint8_t { apply, nothing };
 

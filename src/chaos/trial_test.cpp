@@ -105,7 +105,7 @@ TEST(Trial, WhoLosesSomebodyElseForAMomentFailsIt) {
     EXPECT_EQ(result.why, "mesh1.gateway.aa0004 does not list mesh1.compute.aa0003, which runs");
 }
 
-TEST(Trial, AnOverloadedNodeHasMoreTimeToNoticeADeathButNotForEver) {
+TEST(Trial, ADeathThatAnOverloadedNodeNoticesLateIsInconclusive) {
     const auto verdict = [](base::Duration overloaded_for, base::Duration notices_after) {
         IdealCluster cluster;
         const base::TimePoint began = cluster.now();
@@ -119,9 +119,9 @@ TEST(Trial, AnOverloadedNodeHasMoreTimeToNoticeADeathButNotForEver) {
         return attempt(cluster, *parse_fault("kill-node mesh1.broker.aa0001")).verdict;
     };
     EXPECT_EQ(verdict(0s, 9s), Verdict::not_noticed);
-    EXPECT_EQ(verdict(5s, 9s), Verdict::passed);
-    EXPECT_EQ(verdict(5s, 12s), Verdict::not_noticed);
-    EXPECT_EQ(verdict(1h, 30s), Verdict::not_noticed);
+    EXPECT_EQ(verdict(5s, 3s), Verdict::passed);
+    EXPECT_EQ(verdict(5s, 9s), Verdict::inconclusive);
+    EXPECT_EQ(verdict(1h, 1h), Verdict::not_healed);
 }
 
 TEST(Trial, WhatDoesNotHealIsNamed) {

@@ -1,5 +1,4 @@
 grapevine_layer(command DEPENDS io grapevine node_types EXTERNAL json)
-grapevine_prefer_small(grapevine_command)
 if(TARGET command_test)
     target_link_libraries(command_test PRIVATE grapevine_io_testing)
 endif()

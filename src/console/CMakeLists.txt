@@ -1,5 +1,4 @@
 grapevine_layer(console DEPENDS io wire telemetry otlp EXTERNAL asio beast json sqlite zlib)
-grapevine_prefer_small(grapevine_console)
 
 # The schema of the API is built in, from the file that people read.
 set(openapi_source "${CMAKE_CURRENT_SOURCE_DIR}/openapi.json")

@@ -151,7 +151,9 @@ private:
         if (event.letter)
             node.hear(letters_[*event.letter], now, Source::gossip, event.from);
         else
-            node.run([&] { node.directory.on_neighbor_silent(id(event.from), wire::AccusationReason::silent, now); });
+            node.run([&] {
+                node.directory.on_neighbor_silent(id(event.from), wire::AccusationReason::silent, now, node.out);
+            });
         publish(event.to, now);
     }
     void publish(std::uint32_t from, TimePoint now) {

@@ -26,10 +26,10 @@ Directory::Directory(Config config, const base::SecretKey& key, base::Rng& rng, 
     : config_(std::move(config)),
       self_(key.id()),
       key_(key),
+      rng_(rng),
       own_digest_(config_, key, rng),
       table_(config_, ledger),
       suspicions_(config_, ledger),
-      health_(config_),
       probes_(config_, rng),
       forwards_(config_.forwards_max) {}
 
@@ -97,14 +97,12 @@ void Directory::emit(Occasion occasion, base::TimePoint now, Effects& out) {
     out.emplace_back(BroadcastStatement{statement->envelope, cause, context});
 }
 
-void Directory::on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now) {
-    const Entry* entry = table_.find(peer);
-    if (entry == nullptr || peer == self_) return;
-    if (!health_.silent(peer, reason, entry->digest().sequence, now)) ++counters_.accusations_dropped;
+void Directory::on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,
+                                   Effects& out) {
+    if (table_.find(peer) != nullptr && peer != self_) accuse(peer, reason, Weight::full, now, out);
 }
 
 void Directory::on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out) {
-    health_.heard(peer, at);
     const Suspicion* suspicion = suspicions_.find(peer);
     if (suspicion == nullptr || at <= suspicion->since) return;
     end_suspicion(peer, Refutation::heard_directly, at, out);
@@ -134,24 +132,21 @@ void Directory::withdraw_suspicions(Effects& out) {
         if (suspicions_.erase(id)) out.emplace_back(Refuted{id, Refutation::withdrawn});
 }
 
-void Directory::on_deadline(base::TimePoint now, Effects& out) {
-    decide_held(now, out);
+void Directory::on_deadline(base::Now now, Effects& out) {
     pass_verdicts(now, out);
     keep_up(now, out);
-    while (const auto stale = next_stale(now))
-        remove(base::EndpointId(*stale), RemovalCause::stale, {}, now, out);
+    remove_stale(now, out);
     table_.drop_old_tombstones(now);
     forward_batch(now, out);
     emit_due(now, out);
 }
 
 std::optional<base::TimePoint> Directory::next_deadline() const {
-    auto next = base::earliest(own_digest_.next_deadline(), stale_due());
+    auto next = base::earliest(own_digest_.next_deadline(), stale_wait_ ? stale_wait_->due() : table_.next_deadline());
     next = base::earliest(next, suspicions_.next_deadline());
-    next = base::earliest(next, health_.next_deadline());
     if (own_digest_.speaks()) {
         next = base::earliest(next, probes_.next_deadline());
-        next = base::earliest(next, survey_due());
+        next = base::earliest(next, survey_at_);
     }
     return forwards_.empty() ? next : base::earliest(next, forward_at_);
 }
@@ -167,7 +162,7 @@ std::optional<base::Bytes> Directory::contest(const base::EndpointId& id, wire::
     const Tombstone* grave = table_.tombstone(id);
     if (grave == nullptr || grave->until <= now || !grave->refuses(offered) || table_.find(id) != nullptr) return {};
     const bool died = grave->cause == RemovalCause::died || grave->is_provisional;
-    if (grave->is_hearsay || (!died && grave->proof.empty())) return {};
+    if (grave->is_second_hand || (!died && grave->proof.empty())) return {};
     if (!contests_.take(config_.contests, now)) return {};
     ++counters_.contests_made;
     if (!died) return grave->proof;

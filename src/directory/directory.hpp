@@ -1,63 +1,37 @@
 #pragma once
 
-// Who is in the mesh, and where: a table of signed, sequenced digests, kept up by gossip and by reconciliation.
+// The members of a mesh: a table of digests, which are signed node records with a sequence number. Gossip and
+// anti-entropy (reconcile.hpp) keep it up to date. Suspicion and refutation are those of SWIM (Das, Gupta, Motivala
+// 2002), with signatures. docs/failure-detection.md describes the whole, and gives the time to a verdict.
 //
-// Rules, with their reasons:
-//  1. A statement counts only if its signature holds, it is for this mesh, and it is newer than what is known of its
-//     author. All else is refused and counted by cause. What is cheap to check comes before the signature.
-//  2. The larger sequence wins, whatever any clock says. Staleness is judged by the receiver's monotonic time alone.
-//  3. An entry is removed (stale) if for the staleness window nobody whom this node can hear has vouched for it:
-//     neither a neighbour of its author (rule 18), nor its author by a new digest.
-//  4. A leaving digest removes the entry at once. Each removal leaves a tombstone for twice the window, so that old
-//     digests on their way do not bring the entry back; a newer digest does. So does any digest of another life, once
-//     the buried one was not heard for a window: its author restarted with its clock behind, and nobody told it.
-//  5. This node's first sequence is the wall time of its start, so that a restart is newer than the life before.
-//  6. Hearing its own signature on a sequence not below its own (a restart with a clock behind), this node jumps above
-//     it and speaks at once. If that goes on, another node has its key (twin.hpp).
-//  7. Hearing itself accused, this node refutes at once with a higher sequence, also while it knows nothing of the
-//     accuser. An accusation about an older sequence is refuted already.
-//  8. Suspicion (suspicion.hpp): a member accused by members dies when the timeout passes without a newer digest from
-//     it. A confirmed accusation shortens that, but never kills by itself. Accusers confirm in public what they had
-//     accused.
-//  9. This node accuses only neighbours of which its failure detector says so, and holds back while its own
-//     connectivity is in doubt (local_health.hpp); verdicts that fall meanwhile are postponed.
-// 10. At most digests_per_signer and accusations_per_signer are accepted of one author; the excess is refused unread.
-// 11. What was learned by sync is new to this part of the mesh and is broadcast on, byte for byte (so copies collapse
-//     by message id), in batches; not by a newcomer, who learns what the mesh knows already. Nor is an
-//     accusation without standing (rule 17) of a member that is suspected already.
-// 12. A sync peer that offers an entry removed here as left or died is sent the proof: the leaving statement, or a
-//     confirmed accusation, which a live member refutes. So zombies die and the falsely dead come back.
-// 13. An accusation by or about somebody unknown is refused, but judged again when that digest arrives soon after
-//     (orphans.hpp).
-// 14. With Config::admission, a digest counts only if its author is admitted, whoever handed it on; so does a leaving
-//     one. Accusations need no such look: their authors have entries. expel() ends an entry at once, with a tombstone.
-// 15. A directory that was never started speaks of nobody and has no entry of its own: it can be kept up by the words
-//     of one other node (backdate, unlist, withdraw_suspicions). What such a one says without proof leaves no
-//     tombstone, so that the next one can say otherwise.
-// 16. After a member has refuted a suspicion, it has a time of grace, in which accusers count half. It may refute only
-//     once in urgent_interval, so that a liar could otherwise let the shortest timeout pass. The same holds for that
-//     long after each of its digests.
-// 17. The neighbours that a member's digest names have *standing* to accuse it; if it names none, everybody has.
-//     Others may be neighbours that it had no time to name. So their accusations count too, but never shorten the
-//     timeout, not at all during the grace, only kHearsayAccusationsMax times against one digest, and any newer digest
-//     refutes them.
-// 18. There is no heartbeat. A member stays while it is linked (overlay.hpp). One that is cut off is probed
-//     (probes.hpp), and is not passed on in exchanges. If no neighbour has testified to its death, its tombstone is
-//     provisional: after a partition, the digest that it had before brings it back.
-// 19. This node does repeat its digest while a member needs that, as one of release 0.1.0 does, or while one of its
-//     neighbours has no entry, as an iroh endpoint has not: no link would lead to it through that neighbour.
-// 20. While this node is late (set_late), digests and answers may wait unread. So it passes no verdict, lets nobody go
-//     stale, probes nobody, passes nothing on by rule 11, and says nothing of its load. A verdict waits for two thirds
-//     of the staleness window at most, and a stale entry for one more window.
-// 21. While somebody observes a small mesh, as a console does, each member says its load and counters as often as it
-//     would refresh its digest. Nobody goes stale for want of these words.
-// 22. A node that had no neighbour during a mass failure has missed more deaths than rules 10 and 12 let it learn in
-//     time. So it asks its sync peers for the members that are *lost*: once linked, and cut off for long. A peer
-//     that has buried one answers with a *notice*, an accusation without a signature. The member then goes stale at
-//     once. A notice does nothing to a member that is not lost or was not asked for, and makes this node tell nobody.
+// Accepting messages
+//  1. A digest or an accusation counts only if its signature holds, it is for this mesh, its author is admitted and
+//     within its rate limit, and it is newer than what is known. Only sequence numbers decide that, never a clock.
+//     Everything else is refused and counted by cause.
+//  2. A node's first sequence number is the wall time of its start. If it sees its own signature on a higher one, it
+//     jumps above that and announces itself at once. If this goes on, another node has its key (twin.hpp).
+//  3. What anti-entropy brings is broadcast, byte for byte, unless this node has only just joined.
 //
-// Bounds are in Config; each has a counter. `from` is the neighbour that handed a statement on. The key, the Rng and
-// the ledger outlive the directory. Nothing here allocates a timer: call on_deadline at next_deadline.
+// Suspicion
+//  4. A node accuses a neighbour that its link monitor reports, and a member that does not answer a probe
+//     (probes.hpp). The accused refutes with a newer digest. Otherwise it is removed after a timeout (suspicion.hpp).
+//  5. Only the neighbours that a member's digest names can shorten that timeout. For a time of grace after a
+//     refutation they count half, and others not at all. Else a liar could outpace the refutations.
+//
+// Removal
+//  6. There is no heartbeat. A member stays while a chain of links leads to it (overlay.hpp), and goes stale when it
+//     was cut off for too long. A node repeats its digest only while it has a neighbour without one, such as an iroh
+//     endpoint, or to report its load in a small mesh that somebody observes.
+//  7. A removal leaves a tombstone for twice the staleness, so that old digests do not bring the entry back. If no
+//     neighbour has witnessed the death, the tombstone is provisional: after a partition the same digest is accepted.
+//  8. While the overlay's graph is inconsistent or has lost members, this node syncs with a random neighbour once in
+//     each sync_period. The peer's tombstones remove members that are lost here.
+//
+// A directory that was never started has no entry of its own. It can mirror another node's (backdate, unlist,
+// withdraw_suspicions).
+//
+// Bounds are in Config; each has a counter. `from` is the neighbour that passed a message on. The key, the Rng and the
+// ledger outlive the directory. Call on_deadline at next_deadline.
 
 #include <deque>
 #include <optional>
@@ -67,10 +41,9 @@
 #include "base/bounded.hpp"
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "base/token_bucket.hpp"
 #include "directory/directory_types.hpp"
-#include "directory/local_health.hpp"
 #include "directory/orphans.hpp"
 #include "directory/own_digest.hpp"
 #include "directory/probes.hpp"
@@ -107,15 +80,10 @@ public:
     // The member is not admitted any more. Nothing happens to this node itself.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 
-    // Rules 19 and 21.
+    // Whether somebody, such as a console, follows the mesh through this node.
     void set_observers(Observers observers, base::TimePoint now);
-    // Rule 20. An earlier time than before changes nothing.
-    void set_late(base::TimePoint until);
-    // Others get so much more time to say a change or to refute, and gossip to bring what an exchange has
-    // (base/slowness.hpp).
-    void set_slowness(base::Duration slowness) { slowness_ = slowness; }
 
-    // Rule 15. The entry was heard of earlier than when its statement came here.
+    // For a mirror. The entry was heard of earlier than when its digest came here.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
     // The entry is gone, by somebody's word.
     void unlist(const base::EndpointId& id, base::TimePoint now, Effects& out);
@@ -129,25 +97,29 @@ public:
     // `source` is gossip, sync or bootstrap.
     void on_statement(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                       Effects& out);
-    // The failure detector's verdict on a neighbour. Judged at the next deadline, which is now.
-    void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now);
+    // The link monitor's verdict on a neighbour.
+    void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,
+                            Effects& out);
     // A packet from the peer came at `at`. To be told for each link as often as the failure detector is.
     void on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out);
     // The member itself has answered, on any session. True if it was probed because it is cut off.
     bool on_member_answered(const base::EndpointId& id);
 
-    void on_deadline(base::TimePoint now, Effects& out);
+    void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     // For reconcile.hpp. True if a statement of `id` with this sequence would be news.
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
-    // The answer to a peer that offers what was removed here (rule 12), if there is one.
+    // For a peer that offers a member which has left or died: the leaving digest, or a confirmed accusation. A live
+    // member refutes that, and so comes back.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
-    // Rule 22: whom to ask for; the answer about one that was buried here; and what such an answer does.
-    [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return probes_.lost(); }
-    [[nodiscard]] std::optional<base::Bytes> notice(const base::EndpointId& id, base::TimePoint now) const;
-    void on_notice(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
-    // Rule 18: whether a peer is given the entry.
+    // Members that are cut off although they had the time to name new neighbours, by the last survey. Sorted.
+    [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
+    // The sequence number with which this node has removed the member on its own evidence.
+    [[nodiscard]] std::optional<wire::Sequence> tombstone(const base::EndpointId& id, base::TimePoint now) const;
+    // A peer's tombstone. It only affects a lost member, and is not passed on, so a false one does little harm.
+    void on_tombstone(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
+    // Whether the entry is given to peers: not while its member is cut off.
     [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
     // bootstrap if nobody is known but this node and `peer`, else sync.
     [[nodiscard]] Source sync_source(const base::EndpointId& peer) const;
@@ -159,10 +131,10 @@ public:
     [[nodiscard]] const FingerprintSum& octant_sum(std::size_t octant) const { return table_.octant_sum(octant); }
     [[nodiscard]] std::uint64_t version() const { return table_.version(); }
     [[nodiscard]] const Entry* find(const base::EndpointId& id) const { return table_.find(id); }
-    // Rule 3: for how long nobody has vouched for the member. Zero while it is linked.
+    // For how long nobody has vouched for the member. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
     [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
-    // Those of them that have had the time to name new neighbours. None while this node is late or slow.
+    // Those of them that have had the time to name new neighbours.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
     // Also of who was removed, for as long as its tombstone or its death is remembered. Empty when unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
@@ -221,12 +193,12 @@ private:
     void refute(const wire::Statement& statement, base::TimePoint now, Effects& out);
     void note_known_by_mesh(const base::EndpointId& signer, Source source);
 
-    void accuse(const HeldAccusation& held, Weight weight, base::TimePoint now, Effects& out);
+    void accuse(const base::EndpointId& accused, wire::AccusationReason reason, Weight weight, base::TimePoint now,
+                Effects& out);
     [[nodiscard]] base::Bytes accusation(const base::EndpointId& accused, wire::Sequence sequence,
                                          wire::AccusationPhase phase, wire::AccusationReason reason,
                                          const base::TraceContext& context) const;
-    void decide_held(base::TimePoint now, Effects& out);
-    void pass_verdicts(base::TimePoint now, Effects& out);
+    void pass_verdicts(base::Now now, Effects& out);
     void die(const base::EndpointId& id, base::TimePoint now, Effects& out);
     void remove(const base::EndpointId& id, RemovalCause cause, std::vector<Accuser> accusers, base::TimePoint now,
                 Effects& out);
@@ -235,12 +207,10 @@ private:
     [[nodiscard]] base::Duration patience_for_gains() const;  // or only that it has more.
     enum class Haste : std::uint8_t { none, some };           // None: nobody can have been cut off.
     void want_survey(base::TimePoint now, Haste haste = Haste::some);
-    [[nodiscard]] std::optional<base::TimePoint> survey_due() const;
-    [[nodiscard]] std::optional<base::TimePoint> stale_due() const;
-    [[nodiscard]] std::optional<base::EndpointId> next_stale(base::TimePoint now) const;
-    void survey(base::TimePoint now, Effects& out);
-    void choose_upkeep(base::TimePoint now);
-    void keep_up(base::TimePoint now, Effects& out);
+    void remove_stale(base::Now now, Effects& out);
+    void choose_upkeep(const Survey& found, base::Now now);
+    void survey(base::Now now, Effects& out);
+    void keep_up(base::Now now, Effects& out);
 
     void queue_forward(const wire::Statement& statement, Source source, base::TimePoint now);
     void forward_batch(base::TimePoint now, Effects& out);
@@ -250,20 +220,20 @@ private:
     Config config_;
     base::EndpointId self_;
     const base::SecretKey& key_;
+    base::Rng& rng_;
     OwnDigest own_digest_;
     StatementPool own_pool_;
     Table table_;
     Suspicions suspicions_;
-    LocalHealth health_;
     Probes probes_;
     std::optional<base::TimePoint> survey_at_;
     std::size_t cut_off_ = 0;
     std::size_t unheard_ = 0;
-    bool needs_refresh_ = false;                         // Rule 19, by the last survey.
+    std::vector<base::EndpointId> lost_;
+    base::TimePoint sync_after_ = base::TimePoint::min();
+    std::optional<base::Timeout> stale_wait_;            // While entries are due to go stale.
     std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;
-    base::TimePoint late_until_ = base::TimePoint::min();
-    base::Duration slowness_{};
     TwinWatch twins_;
     Orphans orphans_;
     base::BoundedQueue<Forward> forwards_;

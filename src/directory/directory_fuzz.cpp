@@ -115,7 +115,6 @@ private:
             digest.upkeep = static_cast<wire::Upkeep>(byte() % 3);
             digest.neighbors = {keys()[member()].id(), keys()[member()].id()};
             directory_->set_neighbors({keys()[1 + byte() % (kMembers - 1)].id()}, now_, out_);
-            if (byte() % 4 == 0) directory_->set_late(now_ + 3s);
         }
         base::Bytes envelope = wire::sign(key, digest).envelope;
         const std::uint8_t damage = byte();
@@ -136,7 +135,7 @@ private:
             byte() % 2 == 0 ? wire::AccusationPhase::suspected : wire::AccusationPhase::confirmed,
             wire::AccusationReason::silent};
         if (byte() % 4 == 0) {
-            directory_->on_neighbor_silent(claim.accused, claim.reason, now_);
+            directory_->on_neighbor_silent(claim.accused, claim.reason, now_, out_);
             return;
         }
         const base::SecretKey& accuser = keys()[member()];

@@ -160,7 +160,9 @@ std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const w
         return std::nullopt;
     }
     if (const Tombstone* grave = table_.tombstone(glance.signer); grave != nullptr && grave->until > now) {
-        const bool is_back = glance.started_unix_ms != grave->started_unix_ms && now >= grave->other_lives_from;
+        // It has restarted with its clock behind, and nobody remembers its old sequence number to tell it.
+        const bool is_back =
+            glance.started_unix_ms != grave->started_unix_ms && now >= grave->heard_at + config_.staleness;
         if (grave->refuses(glance.sequence) && !is_back) return Refusal::after_removal;
         if (grave->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
     }
@@ -237,7 +239,8 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
     const bool added = known == nullptr;
     const bool has_restarted = !added && known->digest().started_unix_ms != digest.started_unix_ms;
     const Tombstone* grave = added ? table_.tombstone(statement.signer) : nullptr;
-    const bool is_on_probation = grave != nullptr && grave->is_provisional && grave->sequence == digest.sequence;
+    const bool is_buried_digest = grave != nullptr && grave->sequence == digest.sequence;
+    const base::TimePoint heard_at = is_buried_digest ? grave->heard_at : now;
     if (added) {
         if (grave != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
@@ -248,17 +251,16 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
     const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
     Entry& entry = table_.put(pooled, source, now);
-    // The digest that was buried is no sign of life. Unless a survey finds its member linked, that goes stale after a
-    // fifth of the window, and is given to no sync peer: else two nodes could bring back a dead one by turns, for ever.
-    if (is_on_probation) {
-        entry.cut_off_at = now - config_.staleness * 2 / 3 + config_.staleness / 5;
-        table_.backdate(statement.signer, now - config_.staleness + config_.staleness / 5);
+    // A digest that was buried is no new sign of life. Its member is cut off until a survey finds it linked. Else two
+    // nodes could bring back a dead one by turns, for ever.
+    if (is_buried_digest) {
+        entry.cut_off_at = now;
+        table_.backdate(statement.signer, heard_at);
     }
-    if (!is_same_overlay) want_survey(now, has_lost || is_on_probation ? Haste::some : Haste::none);
+    if (!is_same_overlay) want_survey(now, has_lost || is_buried_digest ? Haste::some : Haste::none);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
     witness(statement.signer, statement.envelope, now);
-    health_.forget(statement.signer);
     const Suspicion* suspicion = suspicions_.find(statement.signer);
     if (suspicion != nullptr && digest.sequence > suspicion->sequence)
         end_suspicion(statement.signer, Refutation::newer_digest, now, out);
@@ -277,7 +279,7 @@ void Directory::accept_leaving(const wire::Statement& statement, Source source, 
     witness(statement.signer, statement.envelope, now);
     Tombstone grave{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
     grave.started_unix_ms = digest.started_unix_ms;
-    grave.other_lives_from = now + config_.staleness;
+    grave.heard_at = now;
     grave.buried_at = now;
     if (const Tombstone* earlier = table_.tombstone(statement.signer)) {
         grave.digests = earlier->digests;

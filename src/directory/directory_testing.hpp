@@ -71,7 +71,7 @@ inline Config config() {
     c.mesh = "mesh1";
     c.type = "broker";
     c.started = base::WallTime{5000};
-    c.upkeep = wire::Upkeep::mutual_refresh;  // As the members that digest() makes. upkeep_test.cpp has the other way.
+    c.upkeep = wire::Upkeep::refresh;  // As the members that digest() makes. upkeep_test.cpp has the other way.
     return c;
 }
 

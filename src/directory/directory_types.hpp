@@ -65,6 +65,8 @@ struct Config {
     // Between two probes of a random member (probes.hpp). Each costs a handshake: at this pace, a tenth of the bytes
     // that probing the neighbours costs.
     base::Duration probe_interval = std::chrono::seconds(60);
+    // Between two syncs with a neighbour, while the directory is inconsistent. Our own choice.
+    base::Duration sync_period = std::chrono::seconds(2);
     // A refresh comes between 0.9 and 1.0 of staleness / refreshes: three of them, and time for the last to arrive, fit
     // into the window, and as few as that allows, since each wakes the whole mesh.
     double refreshes = 3.15;
@@ -81,10 +83,6 @@ struct Config {
     base::Duration suspicion_unanimous = std::chrono::milliseconds(500);
     std::size_t suspicions_max = 4096;
     base::Duration grace = std::chrono::seconds(5);  // After a refutation: rule 16 of directory.hpp. Our own choice.
-
-    // Local health: see rule 9 of directory.hpp.
-    base::Duration doubt_window = std::chrono::seconds(2);
-    base::Duration doubt_max = std::chrono::seconds(5);
 
     // Shared by the nodes of one process, outlives them; null: every signature is verified here.
     base::VerificationMemo* verified = nullptr;
@@ -106,13 +104,12 @@ struct Config {
 
 // Members up to which a mesh counts as small: a word of each to each, every ten seconds, costs next to nothing.
 inline constexpr std::size_t kSmallMeshMax = 32;
-// Who follows the mesh through this node. One of release 0.1.0 drops members that do not refresh their digests.
-enum class Observers : std::uint8_t { none, some, of_old_release };
+// Who follows the mesh through this node.
+enum class Observers : std::uint8_t { none, some };
 
 inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
 // Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
 inline constexpr std::size_t kHearsayAccusationsMax = 2 * kAccusersMax;
-inline constexpr std::size_t kHeldAccusationsMax = 32;
 inline constexpr std::size_t kProofBytesMax = 1280;  // Of a leaving statement, with a ticket, kept with its tombstone.
 // How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
@@ -294,10 +291,8 @@ struct Counters {
     std::uint64_t refutations = 0;     // Accusations against this node that were answered.
     std::uint64_t sequence_jumps = 0;
     std::uint64_t accusations_made = 0;
-    std::uint64_t accusations_held = 0;     // Not made at once, since this node doubted its own connectivity.
-    std::uint64_t accusations_dropped = 0;  // Held too long, or too many.
+    std::uint64_t accusations_dropped = 0;  // suspicions_max reached.
     std::uint64_t confirmations_made = 0;
-    std::uint64_t verdicts_postponed = 0;
     std::uint64_t contests_made = 0;
     std::uint64_t died = 0;
     std::uint64_t left = 0;
@@ -313,7 +308,7 @@ struct Counters {
     std::uint64_t orphans_displaced = 0;
     std::uint64_t surveys = 0;
     std::uint64_t probes = 0;       // Of members that are cut off, and of random ones.
-    std::uint64_t comparisons = 0;  // With neighbours, because of flaws.
+    std::uint64_t comparisons = 0;  // With neighbours, while the directory is inconsistent.
 
     [[nodiscard]] std::uint64_t operator[](Refusal refusal) const { return refused[static_cast<std::size_t>(refusal)]; }
     friend bool operator==(const Counters&, const Counters&) = default;

@@ -1,4 +1,4 @@
-// Keeping the directory right without a heartbeat: surveys of the overlay, probes, and being late.
+// Keeping the directory right without a heartbeat: surveys of the overlay, probes, and anti-entropy.
 
 #include <algorithm>
 #include <utility>
@@ -19,11 +19,11 @@ constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // For a digest
 }  // namespace
 
 base::Duration Directory::patience() const {
-    return own_digest_.change_interval() + kGossipTime + slowness_;
+    return own_digest_.change_interval() + kGossipTime;
 }
 
 base::Duration Directory::patience_for_gains() const {
-    return std::max(patience(), own_digest_.gain_wait() + kGossipTime + slowness_);
+    return std::max(patience(), own_digest_.gain_wait() + kGossipTime);
 }
 
 // Not at once: changes come in bursts.
@@ -32,96 +32,85 @@ void Directory::want_survey(base::TimePoint now, Haste haste) {
     if (!own_digest_.speaks() || config_.upkeep != wire::Upkeep::by_links) return;
     const base::Duration pause =
         haste == Haste::none && size() > kSmallMeshMax
-            ? kSurveyPauseMax + 2 * slowness_
+            ? kSurveyPauseMax
             : std::clamp(kSurveyPausePerMember * static_cast<std::int64_t>(size()), kSurveyPauseMin, kSurveyPauseMax);
     survey_at_ = base::earliest(survey_at_, now + pause);
 }
 
-std::optional<base::TimePoint> Directory::survey_due() const {
-    if (!survey_at_) return std::nullopt;
-    return std::clamp(late_until_, *survey_at_, *survey_at_ + config_.staleness / 6);
+void Directory::remove_stale(base::Now now, Effects& out) {
+    if (!table_.next_stale(now)) return stale_wait_.reset();
+    if (!stale_wait_) stale_wait_.emplace(now - config_.suspicion_max, config_.suspicion_max);  // One round is over.
+    if (!stale_wait_->expires(now)) return;
+    stale_wait_.reset();
+    while (const auto stale = table_.next_stale(now))
+        remove(base::EndpointId(*stale), RemovalCause::stale, {}, now, out);
 }
 
-// Rule 20.
-std::optional<base::TimePoint> Directory::stale_due() const {
-    const auto due = table_.next_deadline();
-    return due ? std::optional(std::clamp(late_until_, *due, *due + config_.staleness)) : std::nullopt;
-}
-
-std::optional<base::EndpointId> Directory::next_stale(base::TimePoint now) const {
-    return stale_due().value_or(base::TimePoint::max()) <= now ? table_.next_stale(now) : std::nullopt;
-}
-
-void Directory::survey(base::TimePoint now, Effects& out) {
+void Directory::survey(base::Now now, Effects& out) {
     ++counters_.surveys;
-    const Survey found = survey_overlay(table_, suspicions_, self_, own_digest_.neighbors(), patience_for_gains(), now);
-    bool is_refresh_needed = false;
+    const std::span<const base::EndpointId> neighbors = own_digest_.neighbors();
+    const Survey found = survey_overlay(table_, suspicions_, self_, neighbors,
+                                        {now.stretch(patience_for_gains()), config_.staleness}, now);
+    const base::Duration wait = now.stretch(patience());
+    lost_.clear();
+    unheard_ = 0;
+    bool has_lost_links = false;
     for (const auto& [id, entry, is_linked, vouched_at] : found.members) {
         table_.set_linked(id, *entry, is_linked ? Linked::yes : Linked::no, vouched_at, now);
-        is_refresh_needed =
-            is_refresh_needed || (id != self_ && entry->digest().upkeep == wire::Upkeep::mutual_refresh);
+        has_lost_links = has_lost_links || (!is_linked && entry->was_linked);
+        if (vouches_for(*entry, now)) continue;
+        const bool is_unheard = unheard_for(*entry, now) >= wait;
+        if (is_unheard) ++unheard_;
+        if (is_unheard || entry->was_linked) lost_.push_back(id);
     }
+    cut_off_ = found.members.size() - found.linked;
+    choose_upkeep(found, now);
+    probes_.on_survey(found, suspicions_, wait, now, out);
+    const bool is_inconsistent = found.mismatches > 0 || !lost_.empty();
+    if (is_inconsistent && now >= sync_after_ && !neighbors.empty()) {
+        out.emplace_back(CompareWith{neighbors[rng_.index(neighbors.size())]});
+        sync_after_ = now + now.stretch(config_.sync_period);
+    }
+    survey_at_.reset();
+    const bool goes_on = cut_off_ > 0 || unlisted_counts_at_ > now.time();
+    const auto again_at = found.mismatches > 0 ? std::optional(sync_after_) : found.again_at;
+    if (goes_on || again_at) want_survey(now, has_lost_links || is_inconsistent ? Haste::some : Haste::none);
+    if (!goes_on && again_at) survey_at_ = std::max(*survey_at_, *again_at);
+}
+
+void Directory::choose_upkeep(const Survey& found, base::Now now) {
     const auto is_unlisted = [&](const base::EndpointId& id) { return table_.find(id) == nullptr; };
     if (std::ranges::none_of(own_digest_.neighbors(), is_unlisted))
         unlisted_counts_at_.reset();
-    else if (!unlisted_counts_at_ || (now < late_until_ && !needs_refresh_))  // Its digest may be on its way.
+    else if (!unlisted_counts_at_)  // Its digest may be on its way.
         unlisted_counts_at_ = now + config_.staleness / 5;
-    is_refresh_needed = is_refresh_needed || (unlisted_counts_at_ && *unlisted_counts_at_ <= now);
-    needs_refresh_ = is_refresh_needed;
+    const bool must_refresh = unlisted_counts_at_ && *unlisted_counts_at_ <= now;
     const auto is_observed = [&](const Survey::Member& member) {
         return member.id == self_ ? observers_ != Observers::none : member.entry->digest().is_observed;
     };
     const bool reports = size() <= kSmallMeshMax && std::ranges::any_of(found.members, is_observed);
     own_digest_.set_reporting(reports ? Reporting::regular : Reporting::on_change, now);
-    choose_upkeep(now);
-    if (now >= late_until_) probes_.on_survey(found, suspicions_, patience(), now, out);
-    cut_off_ = found.members.size() - found.linked;
-    survey_at_.reset();
-    const bool goes_on = cut_off_ > 0 || now < late_until_ || unlisted_counts_at_ > now;
-    const auto is_lost = [](const Survey::Member& member) { return !member.is_linked && member.entry->was_linked; };
-    const auto is_unheard = [&](const Survey::Member& member) {
-        return !vouches_for(*member.entry, now) && unheard_for(*member.entry, now) >= patience();
-    };
-    const bool can_tell = now >= late_until_ && slowness_ < kGossipTime;
-    unheard_ = can_tell ? static_cast<std::size_t>(std::ranges::count_if(found.members, is_unheard)) : 0;
-    if (goes_on || found.again_at)
-        want_survey(now, std::ranges::any_of(found.members, is_lost) ? Haste::some : Haste::none);
-    if (!goes_on && found.again_at) survey_at_ = std::max(*survey_at_, *found.again_at);
-}
-
-// Rule 19.
-void Directory::choose_upkeep(base::TimePoint now) {
-    if (config_.upkeep != wire::Upkeep::by_links) return;
-    using enum wire::Upkeep;
-    own_digest_.set_upkeep(observers_ == Observers::of_old_release ? mutual_refresh
-                           : needs_refresh_                        ? refresh
-                                                                   : by_links,
-                           now);
+    own_digest_.set_upkeep(must_refresh ? wire::Upkeep::refresh : wire::Upkeep::by_links, now);
 }
 
 void Directory::set_observers(Observers observers, base::TimePoint now) {
     if (std::exchange(observers_, observers) == observers) return;
     own_digest_.set_observers(observers);
-    choose_upkeep(now);
     want_survey(now);
 }
 
-void Directory::keep_up(base::TimePoint now, Effects& out) {
+void Directory::keep_up(base::Now now, Effects& out) {
     if (!own_digest_.speaks()) return;
     const std::size_t before = out.size();
     // Nobody goes stale, and no refresh begins, by a survey that is out of date.
-    const bool must_know = next_stale(now) || (survey_at_ && own_digest_.due(now) == Occasion::refresh);
-    if (config_.upkeep == wire::Upkeep::by_links && (must_know || survey_due().value_or(base::TimePoint::max()) <= now))
-        survey(now, out);
+    const bool must_know = (table_.next_stale(now) && (!stale_wait_ || stale_wait_->due() <= now)) ||
+                           (survey_at_ && own_digest_.due(now) == Occasion::refresh);
+    if (config_.upkeep == wire::Upkeep::by_links && (must_know || (survey_at_ && *survey_at_ <= now))) survey(now, out);
     const auto silent = probes_.on_deadline(table_, self_, own_digest_.neighbors(), now, out);
     for (std::size_t i = before; i < out.size(); ++i)
         ++(std::holds_alternative<ProbeMember>(out[i]) ? counters_.probes : counters_.comparisons);
-    for (const base::EndpointId& id : silent) {
-        if (suspicions_.find(id) != nullptr) continue;
-        const HeldAccusation held{id, wire::AccusationReason::unreachable, table_.find(id)->digest().sequence, now,
-                                  now};
-        accuse(held, Weight::none, now, out);
-    }
+    for (const base::EndpointId& id : silent)
+        if (!is_suspected(id)) accuse(id, wire::AccusationReason::unreachable, Weight::none, now, out);
 }
 
 bool Directory::on_member_answered(const base::EndpointId& id) {
@@ -132,25 +121,19 @@ bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
     return !entry.cut_off_at || now < entry.heard_at + (entry.was_linked ? patience() : patience_for_gains());
 }
 
-std::optional<base::Bytes> Directory::notice(const base::EndpointId& id, base::TimePoint now) const {
+std::optional<wire::Sequence> Directory::tombstone(const base::EndpointId& id, base::TimePoint now) const {
     const Tombstone* grave = table_.tombstone(id);
     if (grave == nullptr || grave->until <= now || table_.find(id) != nullptr) return {};
-    if (grave->cause == RemovalCause::displaced || grave->is_hearsay) return {};  // This node knows nothing of it.
-    return wire::without_signature(self_, {wire::kDigestVersion,
-                                           config_.mesh,
-                                           id,
-                                           grave->sequence,
-                                           wire::AccusationPhase::suspected,
-                                           wire::AccusationReason::silent,
-                                           {}});
+    if (grave->cause == RemovalCause::displaced || grave->is_second_hand) return {};
+    return grave->sequence;
 }
 
-void Directory::on_notice(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out) {
+void Directory::on_tombstone(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out) {
     const Entry* entry = table_.find(id);
     if (entry == nullptr || sequence < entry->digest().sequence || vouches_for(*entry, now)) return;
     if (!std::ranges::binary_search(lost(), id)) return;
     remove(id, RemovalCause::stale, {}, now, out);
-    if (Tombstone* grave = table_.tombstone(id)) grave->is_hearsay = true;
+    if (Tombstone* grave = table_.tombstone(id)) grave->is_second_hand = true;
 }
 
 base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) const {
@@ -158,15 +141,6 @@ base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) c
     if (entry.digest().upkeep != wire::Upkeep::by_links) return now - entry.heard_at;
     const auto since = entry.vouched_at ? entry.vouched_at : entry.cut_off_at;
     return since ? now - std::max(*since, entry.heard_at) : base::Duration{};
-}
-
-// Rule 20.
-void Directory::set_late(base::TimePoint until) {
-    if (until == base::TimePoint::min() || until + kGossipTime <= late_until_) return;
-    own_digest_.postpone(until);
-    late_until_ = until + kGossipTime;  // Others who were late, too, say only then what they have put off.
-    probes_.postpone(late_until_);
-    forward_at_ = std::max(forward_at_, late_until_);
 }
 
 }  // namespace grapevine::directory

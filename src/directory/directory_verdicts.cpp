@@ -14,47 +14,31 @@ base::Bytes Directory::accusation(const base::EndpointId& accused, wire::Sequenc
         .envelope;
 }
 
-void Directory::decide_held(base::TimePoint now, Effects& out) {
-    for (const HeldAccusation& held : health_.decide(own_digest_.neighbors(), now, counters_.accusations_held))
-        accuse(held, Weight::full, now, out);
-}
-
-void Directory::accuse(const HeldAccusation& held, Weight weight, base::TimePoint now, Effects& out) {
-    const Entry* entry = table_.find(held.accused);
-    if (entry == nullptr || entry->digest().sequence > held.sequence) return;
-    if (suspicions_.accused_by(held.accused, self_)) return;
-    const Accuser accuser{self_, held.reason, wire::AccusationPhase::suspected};
-    const Accepted accepted = suspicions_.accuse(held.accused, held.sequence, accuser, now, weight);
-    if (entry->names(self_)) suspicions_.check_unanimity(held.accused, entry->digest().neighbors);
+void Directory::accuse(const base::EndpointId& accused, wire::AccusationReason reason, Weight weight,
+                       base::TimePoint now, Effects& out) {
+    if (suspicions_.accused_by(accused, self_)) return;
+    const Entry* entry = table_.find(accused);
+    const wire::Sequence sequence = entry->digest().sequence;
+    const Accuser accuser{self_, reason, wire::AccusationPhase::suspected};
+    const Accepted accepted = suspicions_.accuse(accused, sequence, accuser, now, weight);
+    if (entry->names(self_)) suspicions_.check_unanimity(accused, entry->digest().neighbors);
     want_survey(now);
     if (accepted == Accepted::full) {
         ++counters_.accusations_dropped;
         return;
     }
-    if (accepted != Accepted::known) out.emplace_back(Suspected{held.accused, accuser});
+    if (accepted != Accepted::known) out.emplace_back(Suspected{accused, accuser});
     if (!own_digest_.speaks()) return;
     ++counters_.accusations_made;
-    const base::TraceContext context = context_for(Cause::accusation, held.accused);
-    base::Bytes envelope =
-        accusation(held.accused, held.sequence, wire::AccusationPhase::suspected, held.reason, context);
-    witness(held.accused, envelope, now);
+    const base::TraceContext context = context_for(Cause::accusation, accused);
+    base::Bytes envelope = accusation(accused, sequence, wire::AccusationPhase::suspected, reason, context);
+    witness(accused, envelope, now);
     out.emplace_back(BroadcastStatement{std::move(envelope), Cause::accusation, context});
 }
 
-void Directory::pass_verdicts(base::TimePoint now, Effects& out) {
-    for (const base::EndpointId& id : suspicions_.due(now)) {
-        const base::TimePoint since = suspicions_.find(id)->since;
-        const bool is_late = now < late_until_ && now < since + config_.staleness * 2 / 3;
-        const base::TimePoint answered_by = since + config_.suspicion_min + slowness_;
-        const bool is_slow = slowness_ > config_.suspicion_unanimous && now < answered_by;
-        if (health_.in_doubt() || is_late || is_slow) {
-            ++counters_.verdicts_postponed;
-            const base::TimePoint again = now + config_.suspicion_min;
-            suspicions_.postpone(id, is_slow ? std::min(again, answered_by) : again);
-        } else {
-            die(id, now, out);
-        }
-    }
+void Directory::pass_verdicts(base::Now now, Effects& out) {
+    for (const base::EndpointId& id : suspicions_.expire(now))
+        die(id, now, out);
 }
 
 void Directory::die(const base::EndpointId& id, base::TimePoint now, Effects& out) {
@@ -69,7 +53,6 @@ void Directory::die(const base::EndpointId& id, base::TimePoint now, Effects& ou
         witness(id, envelope, now);
         out.emplace_back(BroadcastStatement{std::move(envelope), Cause::confirmation, context});
     }
-    probes_.on_death(now);
     remove(id, RemovalCause::died, std::move(accusers), now, out);
 }
 
@@ -91,7 +74,6 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
         grave->is_provisional = is_guess && entry->digest().upkeep == wire::Upkeep::by_links;
     want_survey(now);
     suspicions_.erase(id);
-    health_.forget(id);
     counters_.tombstones_displaced = table_.tombstones_displaced();
     switch (cause) {
         case RemovalCause::left: ++counters_.left; break;
@@ -110,7 +92,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
 
 void Directory::queue_forward(const wire::Statement& statement, Source source, base::TimePoint now) {
     if (source != Source::sync) return;
-    if (forwards_.empty()) forward_at_ = std::max(forward_at_, now + slowness_);
+    if (forwards_.empty()) forward_at_ = std::max(forward_at_, now);
     Forward forward{statement.signer, std::nullopt, statement.envelope};
     if (const auto* digest = std::get_if<wire::Digest>(&statement.claim)) forward.sequence = digest->sequence;
     if (forwards_.push(std::move(forward)) == base::Admitted::no) ++counters_.forwards_dropped;

@@ -11,8 +11,8 @@ namespace {
 
 class Walk {
 public:
-    Walk(Table& table, const Suspicions& suspicions, base::Duration patience, base::TimePoint now)
-        : table_(table), suspicions_(suspicions), patience_(patience), now_(now) {
+    Walk(Table& table, const Suspicions& suspicions, MismatchAge age, base::TimePoint now)
+        : table_(table), suspicions_(suspicions), age_(age), now_(now) {
         survey_.members.reserve(table.entries().size());
         words_.reserve(table.entries().size());
         table.for_each([&](const base::EndpointId& id, Entry& entry) {
@@ -83,28 +83,30 @@ private:
         for (const base::EndpointId& named : member.entry->digest().neighbors) {
             const auto index = index_of(named);
             if (!index) {
+                if (member.entry->digest().upkeep == wire::Upkeep::refresh) continue;  // The neighbour has no digest.
                 const Tombstone* grave = table_.tombstone(named);
-                note_flaw(std::max(member.entry->heard_at, grave ? grave->buried_at : base::TimePoint::min()));
+                note_mismatch(std::max(member.entry->heard_at, grave ? grave->buried_at : base::TimePoint::min()));
                 continue;
             }
             const Entry& other = *survey_.members[*index].entry;
             if (other.names(member.id))
                 reach(*index);
             else
-                note_flaw(std::max(member.entry->heard_at, other.heard_at));
+                note_mismatch(std::max(member.entry->heard_at, other.heard_at));
         }
     }
 
-    void note_flaw(base::TimePoint since) {
-        if (since + patience_ <= now_)
-            ++survey_.flaws;
-        else
-            survey_.again_at = base::earliest(survey_.again_at, since + patience_);
+    void note_mismatch(base::TimePoint since) {
+        const base::TimePoint counts_from = since + age_.from;
+        if (now_ < counts_from)
+            survey_.again_at = base::earliest(survey_.again_at, counts_from);
+        else if (now_ < counts_from + age_.lasting)
+            ++survey_.mismatches;
     }
 
     const Table& table_;
     const Suspicions& suspicions_;
-    base::Duration patience_;
+    MismatchAge age_;
     base::TimePoint now_;
     Survey survey_;
     std::vector<std::uint64_t> words_;  // Of the members' ids: a search in them stays in the processor's cache.
@@ -115,8 +117,8 @@ private:
 }  // namespace
 
 Survey survey_overlay(Table& table, const Suspicions& suspicions, const base::EndpointId& self,
-                      std::span<const base::EndpointId> neighbors, base::Duration patience, base::TimePoint now) {
-    return Walk(table, suspicions, patience, now).from(self, neighbors);
+                      std::span<const base::EndpointId> neighbors, MismatchAge age, base::TimePoint now) {
+    return Walk(table, suspicions, age, now).from(self, neighbors);
 }
 
 }  // namespace grapevine::directory

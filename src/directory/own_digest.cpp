@@ -79,7 +79,7 @@ void OwnDigest::set_load(const wire::Load& load, base::TimePoint now) {
     // The mean of the delay is half of its range.
     const base::Duration range = 2 * members_ * base::Duration(std::chrono::seconds(1)) / kLoadWordsPerSecond;
     const base::Duration delay = range > 2 * config_.gossip_interval ? rng_.between({}, range) : base::Duration{};
-    load_at_ = std::max({now + delay, change_after_, late_until_});
+    load_at_ = std::max(now + delay, change_after_);
 }
 
 void OwnDigest::set_observers(Observers observers) {
@@ -90,11 +90,6 @@ void OwnDigest::set_observers(Observers observers) {
 void OwnDigest::set_reporting(Reporting reporting, base::TimePoint now) {
     if (reporting == Reporting::on_change) return report_at_.reset();
     if (!report_at_) report_at_ = now + rng_.between({}, refresh_interval());
-}
-
-void OwnDigest::postpone(base::TimePoint until) {
-    late_until_ = until;
-    if (load_at_) load_at_ = std::max(*load_at_, until);
 }
 
 // A third of the refresh interval at least: a neighbour's first digest may be on its way.
@@ -113,10 +108,9 @@ std::optional<base::TimePoint> OwnDigest::again_at() const {
 
 // The wait for a gain is that of the mesh as it is now: a newcomer may not have known its size.
 std::optional<base::TimePoint> OwnDigest::change_at() const {
-    const base::TimePoint soonest = std::clamp(late_until_, change_after_, change_after_ + config_.staleness / 3);
-    if (changed_) return soonest;
+    if (changed_) return change_after_;
     if (!gained_at_) return std::nullopt;
-    return std::max(soonest, *gained_at_ + std::chrono::duration_cast<base::Duration>(gain_wait() * gain_share_));
+    return std::max(change_after_, *gained_at_ + std::chrono::duration_cast<base::Duration>(gain_wait() * gain_share_));
 }
 
 base::Duration OwnDigest::gain_wait() const {

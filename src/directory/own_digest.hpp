@@ -1,19 +1,13 @@
 #pragma once
 
-// What this node says about itself, and when.
+// This node's own digest, and when it is broadcast.
 //
-//  1. A change of its neighbours is said at once if the node was quiet for change_interval(), else when that has
-//     passed, so that changes coalesce. The interval is gossip_interval; in large meshes it grows to a sixth of the
-//     staleness. In a large mesh, a node that has only gained neighbours, and lost none lately, waits for 60 % of
-//     gain_wait() to all of it: newcomers are kept for longer without a link, and a mass join would cost several for
-//     each node.
-//  2. A change of its load is said within a time that grows with the mesh, at a random moment, since the load of many
-//     nodes may change together. So a node gets at most kLoadWordsPerSecond such digests a second from its whole mesh.
-//  3. Urgent words (a refutation; new addresses; the first neighbour after none, before which nobody could hear) wait
-//     only for urgent_interval since the last urgent ones, so that nobody can make this node shout.
-//  4. An unchanged digest is said again only if the upkeep is not by_links, or reporting is regular, and then before it
-//     would go stale elsewhere.
-//  5. While the node is late, the words of rules 1 and 2 wait: those of rule 1 for a third of the staleness at most.
+//  1. A refutation, new addresses and the first neighbour are urgent. They wait only for urgent_interval since the last
+//     urgent digest, so that nobody can make this node flood the mesh.
+//  2. Other changes of neighbours are coalesced for change_interval(). In a large mesh, a node that has only gained
+//     neighbours waits for up to gain_wait(), so that a mass join costs one digest for each node.
+//  3. A change of load waits for a random time that grows with the mesh, so that a node gets at most
+//     kLoadWordsPerSecond such digests a second from its whole mesh.
 
 #include <cstdint>
 #include <optional>
@@ -45,10 +39,8 @@ public:
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
-    // Rule 1: for a while, gains do not wait either.
+    // For a while, gains do not wait either.
     void begin_repairs(base::TimePoint now) { repairs_until_ = now + config_.staleness / 2; }
-    // Rule 5.
-    void postpone(base::TimePoint until);
     void set_observers(Observers observers);
     void set_reporting(Reporting reporting, base::TimePoint now);
     void set_members(std::size_t members) { members_ = static_cast<std::int64_t>(members); }
@@ -103,8 +95,7 @@ private:
     std::optional<base::TimePoint> load_at_;
     std::optional<base::TimePoint> repeat_at_;  // The end of refreshes is said twice: who misses it drops this node.
     std::optional<base::TimePoint> report_at_;  // While reporting is regular.
-    base::TimePoint late_until_ = base::TimePoint::min();
-    wire::Upkeep upkeep_;  // Of the next digest.
+    wire::Upkeep upkeep_;                       // Of the next digest.
     std::int64_t members_ = 1;
 };
 

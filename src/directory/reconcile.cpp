@@ -71,24 +71,9 @@ std::optional<Refusal> refusal_in(const Effects& effects, std::size_t first) {
     return std::nullopt;
 }
 
-// It has no signature: the session proves who says it.
-bool is_notice(const wire::Glance& seen, const base::EndpointId& peer) {
-    return seen.accused && seen.signer == peer && seen.phase == wire::AccusationPhase::suspected;
-}
-
 bool says_more(const wire::SyncTurn& turn) {
     return !turn.ranges.empty() && turn.ranges.back().from == largest_id() &&
            std::holds_alternative<std::monostate>(turn.ranges.back().content);
-}
-
-// Release 0.1.0 would take the mark for the end of the range before it, and might answer with two marks.
-void say_more(wire::SyncTurn& turn) {
-    if (!turn.ranges.empty() && !std::holds_alternative<std::monostate>(turn.ranges.back().content)) {
-        base::EndpointId end = largest_id();
-        --end.bytes.back();  // No key is so large.
-        if (turn.ranges.back().from < end) turn.ranges.push_back({end, std::monostate{}});
-    }
-    turn.ranges.push_back({largest_id(), std::monostate{}});
 }
 
 }  // namespace
@@ -101,8 +86,7 @@ SyncSession::SyncSession(Directory& directory, const base::EndpointId& peer, tel
 
 wire::SyncTurn SyncSession::start(Question question) {
     if (question == Question::about_us) wanted_.push_back(directory_.self());
-    std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(lost_));
-    wanted_.insert(wanted_.end(), lost_.begin(), lost_.end());
+    std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(wanted_));
     pending_.push_back(OpenRange{kSmallest, std::nullopt});
     return compose();
 }
@@ -113,18 +97,15 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
     if (++tally_.turns > kTurnsMax) return broken("more than " + std::to_string(kTurnsMax) + " turns");
     if (const auto status = check_limits(turn); !status) return tl::unexpected(status.error());
     if (const auto status = take_statements(turn, now, out); !status) return tl::unexpected(status.error());
+    for (const auto& [id, sequence] : turn.tombstones)
+        directory_.on_tombstone(id, sequence, now, out);
     if (turn.ranges.empty() && turn.wanted.empty()) {
         broadcast_proofs(out);
         return SyncStep{std::nullopt, true};
     }
-    // An older release wants nobody but itself in its first turn, and would take a notice for a forgery.
-    if (tally_.turns == 1 && !turn.wanted.empty() && turn.wanted.back() != peer_) notices_left_ = kLostAskedMax;
     for (const base::EndpointId& id : turn.wanted) {
         owe(id, now);
-        auto notice = notices_left_ > 0 ? directory_.notice(id, now) : std::nullopt;
-        if (!notice) continue;
-        --notices_left_;
-        notices_.push_back(*std::move(notice));
+        if (const auto sequence = directory_.tombstone(id, now)) tombstones_.push_back({id, *sequence});
     }
     if (const auto status = take_ranges(turn, now); !status) return tl::unexpected(status.error());
     peer_has_more_ = says_more(turn);
@@ -137,18 +118,13 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
 base::Status SyncSession::take_statements(const wire::SyncTurn& turn, base::TimePoint now, Effects& out) {
     for (const base::Bytes& envelope : turn.statements) {
         ++tally_.statements_received;
-        const auto seen = wire::glance(envelope);
-        if (seen && is_notice(*seen, peer_)) {
-            if (std::ranges::binary_search(lost_, *seen->accused))
-                directory_.on_notice(*seen->accused, seen->sequence, now, out);
-            continue;
-        }
         const std::size_t before = out.size();
         directory_.on_statement(peer_, envelope, source_, now, out);
         const auto refusal = refusal_in(out, before);
         if (!refusal) continue;
         if (is_hostile(*refusal)) return broken("a statement refused as " + std::string(name(*refusal)));
-        if (*refusal == Refusal::after_removal && seen) contest(seen->signer, seen->sequence, now);
+        const auto seen = *refusal == Refusal::after_removal ? wire::glance(envelope) : std::nullopt;
+        if (seen) contest(seen->signer, seen->sequence, now);
     }
     return {};
 }
@@ -233,16 +209,17 @@ wire::SyncTurn SyncSession::compose() {
     wire::SyncTurn turn;
     fill_ranges(turn);
     fill_wanted(turn);
+    turn.tombstones = std::exchange(tombstones_, {});
     fill_statements(turn);
     if (has_more())
-        say_more(turn);
+        turn.ranges.push_back({largest_id(), std::monostate{}});
     else if (peer_has_more_ && turn.ranges.empty() && turn.wanted.empty())
         turn.ranges.push_back(wire::SyncRange{kSmallest, std::monostate{}});
     return turn;
 }
 
 bool SyncSession::has_more() const {
-    return !pending_.empty() || !wanted_.empty() || !owed_.empty() || !proofs_.empty() || !notices_.empty();
+    return !pending_.empty() || !wanted_.empty() || !owed_.empty() || !proofs_.empty();
 }
 
 void SyncSession::fill_ranges(wire::SyncTurn& turn) {
@@ -300,7 +277,7 @@ void SyncSession::fill_wanted(wire::SyncTurn& turn) {
 }
 
 void SyncSession::fill_statements(wire::SyncTurn& turn) {
-    std::size_t bytes = 0;
+    std::size_t bytes = turn.tombstones.size() * sizeof(wire::KnownEntry);
     const auto room = [&] { return turn.statements.size() < wire::kSyncStatementsMax && bytes < kTurnStatementBytes; };
     while (!owed_.empty() && room()) {
         const Entry* entry = directory_.find(owed_.front());
@@ -309,11 +286,9 @@ void SyncSession::fill_statements(wire::SyncTurn& turn) {
         bytes += entry->envelope().size();
         turn.statements.push_back(entry->envelope());
     }
-    for (auto* queue : {&proofs_, &notices_}) {
-        for (; !queue->empty() && room(); queue->pop_front()) {
-            bytes += queue->front().size();
-            turn.statements.push_back(std::move(queue->front()));
-        }
+    for (; !proofs_.empty() && room(); proofs_.pop_front()) {
+        bytes += proofs_.front().size();
+        turn.statements.push_back(std::move(proofs_.front()));
     }
     tally_.statements_sent += turn.statements.size();
 }

@@ -15,8 +15,8 @@
 //  3. What does not fit into a turn waits for the next. A turn whose last range starts at the largest id and says
 //     nothing means "I have more to send": the peer must not end. It is followed by whatever the peer has, if only the
 //     range from the smallest id that says nothing ("go on").
-//  4. Statements go through Directory::on_statement. Entries removed here that the peer still offers are contested
-//     (Directory, rule 12). The initiator also wants the members that it has lost, and gets notices (rule 22).
+//  4. Statements go through Directory::on_statement. Members that the peer offers although they have left or died are
+//     contested. The initiator also asks for the members that it has lost, and gets the tombstones that the peer has.
 //  5. A turn that breaks a rule (ranges or items out of order, items outside their range, lists over their limits,
 //     statements that no honest peer passes on, more than kTurnsMax turns) ends the session with an error that names
 //     it.
@@ -115,12 +115,10 @@ private:
     base::TimePoint neighbor_since_ = base::TimePoint::max();
     std::deque<OpenRange> pending_;  // Differing ranges not answered yet, in order.
     std::deque<base::EndpointId> wanted_;
-    std::deque<base::EndpointId> owed_;     // Ids whose statements the peer lacks.
-    std::set<base::EndpointId> ever_owed_;  // Each at most once per session.
-    std::deque<base::Bytes> proofs_;        // Answers to contested entries.
-    std::deque<base::Bytes> notices_;       // Answers about wanted ids that are buried here.
-    std::vector<base::EndpointId> lost_;    // That this side has asked for, in order.
-    std::size_t notices_left_ = 0;          // That the peer may get.
+    std::deque<base::EndpointId> owed_;         // Ids whose statements the peer lacks.
+    std::set<base::EndpointId> ever_owed_;      // Each at most once per session.
+    std::deque<base::Bytes> proofs_;            // Answers to contested entries.
+    std::vector<wire::KnownEntry> tombstones_;  // For the wanted ids of the last turn.
     bool peer_has_more_ = false;
     bool over_ = false;
     SyncTally tally_;

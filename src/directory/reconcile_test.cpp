@@ -132,7 +132,7 @@ TEST(Reconcile, TheLastRangeDiffersWhileBothSidesHaveMoreToSend) {
     turn.ranges.back().from.bytes.fill(0xff);
     SyncSession session(node.directory, id(2), node.ledger);
     const wire::SyncTurn reply = session.on_turn(turn, at(2s), node.out).value().reply.value();
-    ASSERT_EQ(reply.ranges.size(), kBranches + 2);
+    ASSERT_EQ(reply.ranges.size(), kBranches + 1);
     Cost cost;
     over_the_wire(reply, cost);
 }

@@ -37,7 +37,7 @@ Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequ
     const bool begins = found == suspicions_.end();
     if (begins) {
         if (suspicions_.size() >= config_.suspicions_max) return Accepted::full;
-        Suspicion fresh{{}, sequence, now, base::TimePoint::max(), {ledger_, telemetry::Kind::suspicion}};
+        Suspicion fresh{{}, sequence, now, {now, config_.suspicion_max}, {ledger_, telemetry::Kind::suspicion}};
         found = suspicions_.emplace(accused, std::move(fresh)).first;
     }
     Suspicion& suspicion = found->second;
@@ -50,11 +50,11 @@ Accepted Suspicions::accuse(const base::EndpointId& accused, wire::Sequence sequ
         if (suspicion.accusers.size() >= kAccusersMax) return Accepted::known;
         suspicion.accusers.push_back(accuser);
         suspicion.weight += static_cast<std::size_t>(weight);
-        suspicion.verdict_at = std::min(suspicion.verdict_at, suspicion.since + timeout(suspicion.weight / 2));
+        suspicion.timeout.shorten(timeout(suspicion.weight / 2));
     }
     if (accuser.phase == wire::AccusationPhase::confirmed && weight == Weight::full)
-        suspicion.verdict_at = std::min(suspicion.verdict_at, now + config_.suspicion_min);
-    next_ = base::earliest(next_, suspicion.verdict_at);
+        suspicion.timeout.shorten(config_.suspicion_min, now);
+    next_ = base::earliest(next_, suspicion.timeout.due());
     return begins ? Accepted::begun : Accepted::joined;
 }
 
@@ -63,8 +63,8 @@ void Suspicions::check_unanimity(const base::EndpointId& accused, const std::vec
     if (found == suspicions_.end() || neighbors.size() < config_.suspicion_accusers) return;
     Suspicion& suspicion = found->second;
     if (suspicion.weight < static_cast<std::size_t>(Weight::full) * neighbors.size()) return;
-    suspicion.verdict_at = std::min(suspicion.verdict_at, suspicion.since + config_.suspicion_unanimous);
-    next_ = base::earliest(next_, suspicion.verdict_at);
+    suspicion.timeout.shorten(config_.suspicion_unanimous);
+    next_ = base::earliest(next_, suspicion.timeout.due());
 }
 
 bool Suspicions::erase(const base::EndpointId& accused) {
@@ -73,19 +73,13 @@ bool Suspicions::erase(const base::EndpointId& accused) {
     return true;
 }
 
-std::vector<base::EndpointId> Suspicions::due(base::TimePoint now) const {
+std::vector<base::EndpointId> Suspicions::expire(base::Now now) {
     std::vector<base::EndpointId> result;
     if (!next_ || *next_ > now) return result;
-    for (const auto& [accused, suspicion] : suspicions_)
-        if (suspicion.verdict_at <= now) result.push_back(accused);
-    return result;
-}
-
-void Suspicions::postpone(const base::EndpointId& accused, base::TimePoint verdict_at) {
-    const auto found = suspicions_.find(accused);
-    if (found == suspicions_.end()) return;
-    found->second.verdict_at = verdict_at;
+    for (auto& [accused, suspicion] : suspicions_)
+        if (suspicion.timeout.expires(now)) result.push_back(accused);
     refresh_next();
+    return result;
 }
 
 const Suspicion* Suspicions::find(const base::EndpointId& accused) const {
@@ -106,7 +100,7 @@ std::optional<base::TimePoint> Suspicions::next_deadline() const {
 void Suspicions::refresh_next() {
     next_.reset();
     for (const auto& [accused, suspicion] : suspicions_)
-        next_ = base::earliest(next_, suspicion.verdict_at);
+        next_ = base::earliest(next_, suspicion.timeout.due());
 }
 
 }  // namespace grapevine::directory

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "directory/directory_types.hpp"
 #include "telemetry/ledger.hpp"
 
@@ -25,7 +25,7 @@ struct Suspicion {
     std::vector<Accuser> accusers;  // The first kAccusersMax.
     wire::Sequence sequence;        // Of the accused when the suspicion began.
     base::TimePoint since;
-    base::TimePoint verdict_at;
+    base::Timeout timeout;
     telemetry::Life life;
     std::size_t weight = 0;  // Of all accusers, in halves.
 };
@@ -43,8 +43,7 @@ public:
     void check_unanimity(const base::EndpointId& accused, const std::vector<base::EndpointId>& neighbors);
     bool erase(const base::EndpointId& accused);
     // The accused whose verdict is due, in order of ids.
-    [[nodiscard]] std::vector<base::EndpointId> due(base::TimePoint now) const;
-    void postpone(const base::EndpointId& accused, base::TimePoint verdict_at);
+    [[nodiscard]] std::vector<base::EndpointId> expire(base::Now now);
 
     [[nodiscard]] const Suspicion* find(const base::EndpointId& accused) const;
     [[nodiscard]] bool accused_by(const base::EndpointId& accused, const base::EndpointId& accuser) const;

@@ -30,7 +30,9 @@ struct Meshed : Node {
             ids.push_back(id(n));
         run([&] { directory.set_neighbors(ids, at(0s), out); });
     }
-    void silent(std::uint32_t n, TimePoint now) { directory.on_neighbor_silent(id(n), AccusationReason::silent, now); }
+    void silent(std::uint32_t n, TimePoint now) {
+        run([&] { directory.on_neighbor_silent(id(n), AccusationReason::silent, now, out); });
+    }
     void heard(std::uint32_t n, TimePoint now) {
         run([&] { directory.on_neighbor_heard(id(n), now, out); });
     }
@@ -228,14 +230,11 @@ TEST(Accusing, ASilentNeighborIsAccusedThenConfirmed) {
     Meshed node;
     node.neighbors(5);
     node.silent(1, at(3s));
-    EXPECT_EQ(node.directory.next_deadline(), at(3s));
-    node.deadline(at(3s));
     EXPECT_EQ(pick<Suspected>(node.out), (std::vector{Suspected{id(1), suspects(0)}}));
     ASSERT_EQ(node.accused().size(), 1U);
     EXPECT_EQ(node.accused()[0], (wire::Accusation{1, "mesh1", id(1), wire::Sequence{10}, AccusationPhase::suspected,
                                                    AccusationReason::silent}));
     node.silent(1, at(4s));
-    node.deadline(at(4s));
     EXPECT_TRUE(node.accused().empty());
     node.run_until(at(5500ms));
     ASSERT_EQ(node.accused().size(), 1U);
@@ -246,63 +245,8 @@ TEST(Accusing, ASilentNeighborIsAccusedThenConfirmed) {
 TEST(Accusing, StrangersAreNotAccused) {
     Meshed node;
     node.silent(50, at(3s));
-    node.directory.on_neighbor_silent(id(0), AccusationReason::silent, at(3s));
-    node.deadline(at(3s));
+    node.directory.on_neighbor_silent(id(0), AccusationReason::silent, at(3s), node.out);
     EXPECT_TRUE(node.accused().empty());
-}
-
-TEST(Accusing, WhenMostNeighborsFallSilentTogetherItHoldsBackUntilSomebodyIsHeard) {
-    Meshed node;
-    node.neighbors(5);
-    for (std::uint32_t n = 1; n <= 4; ++n)
-        node.silent(n, at(3s));
-    node.deadline(at(3s));
-    EXPECT_TRUE(node.accused().empty());
-    EXPECT_EQ(node.directory.counters().accusations_held, 4U);
-    node.heard(5, at(3400ms));  // So it was a mass failure.
-    node.deadline(at(3400ms));
-    EXPECT_EQ(node.accused().size(), 4U);
-    node.run_until(at(5900ms));
-    EXPECT_EQ(pick<EntryRemoved>(node.out).size(), 4U);
-}
-
-TEST(Accusing, AnOutageOfItsOwnKillsNobody) {
-    Meshed node;
-    node.neighbors(5);
-    node.hear(signed_accusation(6, id(1), 10), at(2500ms));  // A verdict that would fall at 5 s.
-    for (std::uint32_t n = 1; n <= 5; ++n)
-        node.silent(n, at(3s));
-    node.run_until(at(6900ms));
-    EXPECT_TRUE(pick<EntryRemoved>(node.out).empty());
-    EXPECT_TRUE(node.accused().empty());
-    EXPECT_GT(node.directory.counters().verdicts_postponed, 0U);
-    for (std::uint32_t n = 1; n <= 5; ++n)
-        node.heard(n, at(6900ms));
-    node.run_until(at(15s));
-    EXPECT_TRUE(pick<EntryRemoved>(node.out).empty());
-    EXPECT_TRUE(node.accused().empty());
-    EXPECT_EQ(node.directory.size(), 7U);
-}
-
-TEST(Accusing, DoubtEnds) {
-    Meshed node;
-    node.neighbors(5);
-    for (std::uint32_t n = 1; n <= 5; ++n)
-        node.silent(n, at(3s));
-    node.run_until(at(7999ms));
-    EXPECT_TRUE(node.accused().empty());
-    node.run_until(at(8s));
-    EXPECT_EQ(node.accused().size(), 5U);
-}
-
-TEST(Accusing, TheOnlyNeighborIsAccusedWithoutDoubt) {
-    Meshed node(1);
-    node.neighbors(1);
-    node.silent(1, at(3s));
-    node.deadline(at(3s));
-    EXPECT_EQ(node.accused().size(), 1U);
-    node.run_until(at(5500ms));
-    EXPECT_FALSE(node.knows(1));
 }
 
 TEST(Accusing, TheFalselyDeadIsContestedRefutesAndComesBack) {

@@ -91,7 +91,7 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
                        entry.digests,
                        entry.accusations,
                        entry.digest().started_unix_ms,
-                       entry.heard_at + config_.staleness,
+                       entry.heard_at,
                        now});
     return entry;
 }

@@ -59,12 +59,12 @@ struct Tombstone {
     base::TimePoint until;
     base::TokenBucket digests;  // Removal does not refill them.
     base::TokenBucket accusations;
-    std::uint64_t started_unix_ms = 0;   // Of the life that is buried.
-    base::TimePoint other_lives_from{};  // By then, what its earlier lives said is stale everywhere.
+    std::uint64_t started_unix_ms = 0;  // Of the life that is buried.
+    base::TimePoint heard_at{};         // Of the entry.
     base::TimePoint buried_at{};
     // No neighbour has testified to its death, and it does not refresh its digest. So the same digest brings it back.
     bool is_provisional = false;
-    bool is_hearsay = false;  // By a notice (rule 22 of directory.hpp).
+    bool is_second_hand = false;  // Made because of a peer's tombstone.
     telemetry::Life life{};
 
     [[nodiscard]] bool refuses(wire::Sequence offered) const {

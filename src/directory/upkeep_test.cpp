@@ -1,4 +1,4 @@
-// Rules 18 to 20: members that are kept by their links, probes, old releases, and being late.
+// Members that are kept by their links: probes, anti-entropy, staleness, and timeouts under load.
 
 #include <gtest/gtest.h>
 
@@ -40,7 +40,7 @@ struct Chain : Node {
     Effects live_until(TimePoint until, Answers answers) {
         out.clear();
         for (std::size_t seen = 0; *directory.next_deadline() <= until;) {
-            directory.on_deadline(*directory.next_deadline(), out);
+            directory.on_deadline({*directory.next_deadline(), multiplier}, out);
             for (; seen < out.size(); ++seen)
                 if (const auto* probe = std::get_if<ProbeMember>(&out[seen]); probe && answers(probe->id))
                     directory.on_member_answered(probe->id);
@@ -50,6 +50,8 @@ struct Chain : Node {
     Effects live_until(TimePoint until) {
         return live_until(until, [](const EndpointId&) { return true; });
     }
+
+    int multiplier = 1;
 };
 
 TEST(Upkeep, LinkedMembersStayForADayWithoutAWordAndAreProbedOnceAMinute) {
@@ -83,13 +85,12 @@ TEST(Upkeep, OfTheProofsThatSyncPeersSignOnlyTheFirstIsBroadcast) {
     EXPECT_TRUE(passes_on(2, at(10200ms))) << "its neighbour's word shortens the timeout";
 }
 
-// Its successor has accused it by then, so this node may have missed that.
-TEST(Upkeep, AMemberThatIsCutOffForTheTimeOfAProbeMakesAComparison) {
+TEST(Upkeep, ALostMemberCausesASyncInEachPeriod) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
-    node.hear(linked_digest(2, 2, {3}), at(10s));
-    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(12s))).empty());
-    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(15s))).empty());
+    EXPECT_EQ(pick<CompareWith>(node.live_until(at(19s))).size(), 5U);
+    node.live_until(at(35s));
+    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(1h))).empty());
 }
 
 // Node 0 asks node 4, for which 2 and 3 are dead, and 1 as well.
@@ -115,9 +116,6 @@ void compare_with_mourner(Chain& node, TimePoint now) {
 TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
-    node.live_until(at(11s));
-    compare_with_mourner(node, at(11s));
-    EXPECT_EQ(node.directory.size(), 5U) << "they are cut off for a moment only";
     node.live_until(at(15s));
     compare_with_mourner(node, at(15s));
     EXPECT_EQ(node.directory.counters().stale, 2U);
@@ -128,77 +126,18 @@ TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
     EXPECT_NE(node.directory.find(id(3)), nullptr) << "if the peer lied, the same digest brings it back";
 }
 
-struct ChainThatHasLost : Chain {
-    ChainThatHasLost() {
-        hear(linked_digest(1, 2, {0}), at(10s));
-        live_until(at(15s));
-    }
-    // What member 4 says in one turn. Returns whether this node has anything to answer.
-    bool is_told(SyncSession& session, std::vector<Bytes> statements) {
-        wire::SyncTurn turn;
-        turn.statements = std::move(statements);
-        base::Result<SyncStep> step;
-        run([&] { step = session.on_turn(turn, at(15s), out); });
-        return step.value().reply || !pick<BroadcastStatement>(out).empty();
-    }
-    const Bytes notice = wire::without_signature(id(4), {wire::kDigestVersion,
-                                                         config().mesh,
-                                                         id(3),
-                                                         wire::Sequence{1},
-                                                         wire::AccusationPhase::suspected,
-                                                         wire::AccusationReason::silent,
-                                                         {}});
-};
-
-TEST(Upkeep, ANoticeThatWasNotAskedForDoesNothing) {
-    ChainThatHasLost node;
-    SyncSession session(node.directory, id(4), node.ledger);
-    EXPECT_FALSE(node.is_told(session, {node.notice}));
-    EXPECT_NE(node.directory.find(id(3)), nullptr);
-}
-
-TEST(Upkeep, AFalseNoticeMakesItsVictimAccuseNobody) {
-    ChainThatHasLost node;
-    SyncSession session(node.directory, id(4), node.ledger);
-    static_cast<void>(session.start());
-    EXPECT_FALSE(node.is_told(session, {node.notice, linked_digest(3, 0, {2})}));
-    EXPECT_EQ(node.directory.find(id(3)), nullptr);
-    EXPECT_EQ(node.directory.notice(id(3), at(15s)), std::nullopt);
-}
-
-TEST(Upkeep, ANoticeCannotBePassedOnAsAnAccusation) {
+TEST(Upkeep, AFalseTombstoneSpreadsNoFurtherAndMakesItsVictimAccuseNobody) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));
-    node.live_until(at(45s));
-    const auto notice = node.directory.notice(id(3), at(45s));
-    ASSERT_TRUE(notice);
-    EXPECT_FALSE(wire::open_statement(*notice));
-}
-
-TEST(Upkeep, ManyWhoAreCutOffTogetherAreLostWithoutAWait) {
-    Chain node;
-    constexpr std::uint32_t kFirst = 10, kLast = kFirst + kProbesMax;
-    node.hear(linked_digest(3, 2, {2, kFirst}), at(10s));
-    for (std::uint32_t n = kFirst; n <= kLast; ++n)
-        node.hear(linked_digest(n, 1, {n == kFirst ? 3 : n - 1, n == kLast ? 4 : n + 1}), at(10s));
-    node.hear(linked_digest(4, 2, {0, kLast}), at(10s));
-    node.live_until(at(20s));
-    node.hear(linked_digest(3, 3, {2}), at(20s));
-    node.hear(linked_digest(4, 3, {0}), at(20s));
-    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(21s))).empty());
-    EXPECT_EQ(node.directory.lost().size(), kProbesMax + 1);
-}
-
-TEST(Upkeep, AfterManyDeathsItComparesOnce) {
-    for (const std::uint32_t dead : {std::uint32_t{kProbesMax}, std::uint32_t{kProbesMax} + 1}) {
-        Chain node;
-        for (std::uint32_t n = 10; n < 10 + dead; ++n) {
-            node.hear(linked_digest(n, 1, {}), at(10s));
-            node.hear(signed_accusation(1, id(n), 1), at(10s));
-        }
-        EXPECT_EQ(pick<CompareWith>(node.live_until(at(25s))).size(), dead > kProbesMax ? 1U : 0U);
-        EXPECT_EQ(node.directory.counters().died, dead);
-    }
+    node.live_until(at(15s));
+    SyncSession session(node.directory, id(4), node.ledger);
+    wire::SyncTurn turn;
+    turn.tombstones = {{id(3), wire::Sequence{1}}};
+    node.run([&] { ASSERT_TRUE(session.on_turn(turn, at(15s), node.out)); });
+    EXPECT_EQ(node.directory.find(id(3)), nullptr);
+    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_FALSE(node.directory.tombstone(id(3), at(15s)));
+    EXPECT_FALSE(node.directory.contest(id(3), wire::Sequence{0}, at(15s)));
 }
 
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
@@ -221,11 +160,11 @@ TEST(Upkeep, WhoComesBackWithTheSameDigestIsNotPassedOnAndStaysOnlyIfItIsLinked)
     node.hear(linked_digest(2, 1, {1, 3}), at(32s), Source::sync);
     node.hear(linked_digest(3, 1, {2}), at(32s));
     EXPECT_FALSE(node.directory.vouches_for(*node.directory.find(id(3)), at(32s)));
-    node.live_until(at(39s));
+    node.live_until(at(52s));
     EXPECT_EQ(node.directory.size(), 3U);
-    node.hear(linked_digest(2, 1, {1, 3}), at(40s), Source::sync);
-    node.hear(linked_digest(3, 1, {2}), at(40s));
-    node.hear(linked_digest(1, 3, {0, 2}), at(41s));
+    node.hear(linked_digest(2, 1, {1, 3}), at(53s), Source::sync);
+    node.hear(linked_digest(3, 1, {2}), at(53s));
+    node.hear(linked_digest(1, 3, {0, 2}), at(54s));
     node.live_until(at(100s));
     EXPECT_EQ(node.directory.size(), 5U);
 }
@@ -238,16 +177,15 @@ TEST(Upkeep, ADigestAloneBuysNoProbeAndNoPlace) {
     EXPECT_EQ(node.directory.find(id(7)), nullptr);
 }
 
-TEST(Upkeep, AFlawMakesComparisonsThatGetRareAndEndWhenItIsMended) {
-    Chain node;
-    node.hear(linked_digest(3, 2, {2, 8}), at(10s));
-    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(12s))).empty()) << "its digest may be on its way";
-    EXPECT_FALSE(pick<CompareWith>(node.live_until(at(14s))).empty());
-    node.live_until(at(10min));
-    EXPECT_LE(pick<CompareWith>(node.live_until(at(20min))).size(), 11U);
-    node.hear(linked_digest(8, 1, {3}), at(20min), Source::sync);
-    node.live_until(at(20min + 1s));
-    EXPECT_TRUE(pick<CompareWith>(node.live_until(at(30min))).empty());
+TEST(Upkeep, AMismatchCausesSyncsUntilItIsMendedOrOld) {
+    for (const bool is_mended : {true, false}) {
+        Chain node;
+        node.hear(linked_digest(3, 2, {2, 8}), at(10s));
+        EXPECT_TRUE(pick<CompareWith>(node.live_until(at(12s))).empty()) << "its digest may be on its way";
+        EXPECT_EQ(pick<CompareWith>(node.live_until(at(16s))).size(), 2U);
+        if (is_mended) node.hear(linked_digest(8, 1, {3}), at(16s), Source::sync);
+        EXPECT_EQ(pick<CompareWith>(node.live_until(at(1h))).size(), is_mended ? 0U : 13U);
+    }
 }
 
 TEST(Upkeep, TheDeadWhomALiarNamesAreFoundByRandomProbes) {
@@ -267,19 +205,6 @@ TEST(Upkeep, AMemberBehindAFirewallRefutesOnceAnHourAtMost) {
     EXPECT_GE(sequence, 2U);
     EXPECT_LE(sequence, 4U);
     EXPECT_EQ(node.directory.size(), 5U);
-}
-
-TEST(Upkeep, ItRefreshesWhileAMemberOfTheOldReleaseIsThere) {
-    Chain node;
-    for (std::uint32_t round = 1; round <= 10; ++round) {
-        node.hear(signed_digest(9, round), at(10s * round));
-        node.live_until(at(10s * (round + 1)));
-        ASSERT_FALSE(node.said().empty()) << round;
-        EXPECT_EQ(node.said().back().upkeep, wire::Upkeep::refresh) << "and asks nobody else to";
-    }
-    node.live_until(at(160s));
-    EXPECT_EQ(node.said().back().upkeep, wire::Upkeep::by_links);
-    EXPECT_TRUE(pick<BroadcastStatement>(node.live_until(at(1h))).empty());
 }
 
 TEST(Upkeep, ItRefreshesWhileANeighbourHasNoEntry) {
@@ -302,45 +227,24 @@ TEST(Upkeep, AnObservedMeshReportsItsLoadWhileItIsSmall) {
     EXPECT_TRUE(pick<BroadcastStatement>(node.live_until(at(99s))).empty());
 }
 
-TEST(Upkeep, ALateNodePutsOffItsVerdictsButNotForEver) {
+TEST(Upkeep, TheMultiplierStretchesASuspicion) {
     Chain node;
+    node.multiplier = 4;
     node.hear(signed_accusation(2, id(3), 1), at(10s));
-    for (TimePoint now = at(10s); now <= at(32s); now += 1s) {
-        EXPECT_EQ(node.directory.find(id(3)) != nullptr, now <= at(31s));
-        node.directory.set_late(now + 2s);
-        node.live_until(now);
-    }
-}
-
-TEST(Upkeep, ASlowNodeWaitsForARefutationForAsLongAsItIsSlow) {
-    Chain node;
-    node.directory.set_slowness(3s);
-    node.hear(signed_accusation(2, id(3), 1), at(10s));
-    node.live_until(at(13999ms));
+    node.live_until(at(19999ms));
     EXPECT_NE(node.directory.find(id(3)), nullptr);
-    node.live_until(at(14s));
+    node.live_until(at(20s));
     EXPECT_EQ(node.directory.find(id(3)), nullptr);
 }
 
-TEST(Upkeep, ANodeThatStaysLateStillDropsThoseWhoAreCutOff) {
+TEST(Upkeep, ANodeThatStaysOverloadedStillDropsThoseWhoAreCutOff) {
     Chain node;
+    node.multiplier = 8;
     node.hear(linked_digest(1, 2, {0}), at(10s));
-    for (TimePoint now = at(10s); now <= at(67s); now += 1s) {
-        node.directory.set_late(now + 2s);
-        EXPECT_TRUE(pick<ProbeMember>(node.live_until(now)).empty());
-    }
+    node.live_until(at(47s));
+    EXPECT_EQ(node.directory.size(), 5U);
+    node.live_until(at(48s));
     EXPECT_EQ(node.directory.size(), 3U);
-}
-
-TEST(Upkeep, RandomProbesThatWerePutOffDoNotAllComeWhenTheNodeIsOnTimeAgain) {
-    Chain node;
-    std::size_t at_once = 0;
-    for (TimePoint now = at(10s); now < at(2h); now += 6min) {
-        node.directory.set_late(now + 3min);
-        at_once += pick<ProbeMember>(node.live_until(now + 3min + 3s)).size();
-        EXPECT_FALSE(pick<ProbeMember>(node.live_until(now + 6min)).empty());
-    }
-    EXPECT_LT(at_once, 5U);
 }
 
 TEST(Upkeep, WhoHangsOnAMemberThatRefreshesStaysAsLongAsThatOne) {

@@ -62,7 +62,7 @@ TEST(Witness, HearsOwnAccusationsAndConfirmations) {
     node.hear(signed_digest(1, 10), at(1s));
     node.run([&] { node.directory.set_neighbors({id(1)}, at(1s), node.out); });
     const std::size_t before = ear.heard.size();
-    node.run([&] { node.directory.on_neighbor_silent(id(1), wire::AccusationReason::silent, at(2s)); });
+    node.run([&] { node.directory.on_neighbor_silent(id(1), wire::AccusationReason::silent, at(2s), node.out); });
     node.run_until(at(6s));
     ASSERT_EQ(node.directory.find(id(1)), nullptr) << "it died";
     std::vector<wire::AccusationPhase> phases;

@@ -1,6 +1,7 @@
 #include "grapevine/node_main.hpp"
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -31,7 +32,6 @@
 #include "io/log/output.hpp"
 #include "io/loop/orphans.hpp"
 #include "io/loop/runtime.hpp"
-#include "io/loop/trim.hpp"
 #include "paths/likelihood.hpp"
 #include "wire/addr.hpp"
 
@@ -42,11 +42,7 @@ using cli::Exit;
 
 constexpr int kDataDirsMax = 64;                        // Default data directories tried for one mesh and type.
 constexpr std::chrono::milliseconds kLeaveLimit{1900};  // A leave that takes longer is cut off: 2 s are promised.
-// By the first a node has met its neighbours, by the second exchanges with newcomers are over and their connections
-// closed, by the last nobody is asked back any more.
-constexpr std::chrono::seconds kTrimDelays[] = {std::chrono::seconds(10), std::chrono::seconds(30),
-                                                std::chrono::seconds(120)};
-constexpr std::chrono::seconds kTrimEvery{60};
+constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
 constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // Joining and finding a relay take as long.
 constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // Pauses double until then.
 
@@ -136,9 +132,7 @@ public:
         report_.begin(NodeStart::host_of(*node_), expects);
         if (reach_of(node_->ticket()) == Reach::network) tell_ticket_later(kTicketFirst);
         if (ready_ && ready_->pending() == 0) ready_.reset();
-        for (const std::chrono::seconds delay : kTrimDelays)
-            loop_.after(delay, [] { io::trim_process(); });
-        trim_later();
+        trim_heap_after(kTrimFirst);
         loop_.run();
         if (ready_) ready_->finish();
         return 0;
@@ -160,10 +154,11 @@ private:
         });
     }
 
-    void trim_later() {
-        loop_.after(kTrimEvery, [this] {
-            io::trim_process();
-            trim_later();
+    // Else the heap would keep the size of the busiest moment. This program owns its process; the library does not.
+    void trim_heap_after(base::Duration pause) {
+        loop_.after(pause, [this] {
+            ::malloc_trim(0);
+            trim_heap_after(kTrimEvery);
         });
     }
 

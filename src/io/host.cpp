@@ -296,7 +296,7 @@ void Host::on_readable(UdpSocket& socket, SocketRole role) {
             stack_->on_unreachable(remote, at);
             touch();
         });
-    if (timer_ && timer_when_ <= at) touch();  // The turn notes how late it is.
+    if (timer_ && timer_when_ <= at) touch();
     if (!turn_task_ && !finish_task_) arm();
 }
 
@@ -323,8 +323,6 @@ void Host::turn() {
 void Host::finish_turn() {
     finish_task_.reset();
     in_turn_ = true;
-    if (timer_ && timer_when_ < now()) share_->on_timer_lag(now() - timer_when_, now());
-    if (const auto lag = share_->lag(now())) stack_->on_timer_lag(lag->delay, lag->at);
     if (!timer_ || timer_when_ <= now())  // Else nothing is due, or arm() sees to it.
         if (const auto due = stack_->next_deadline(); due && *due <= now()) stack_->on_deadline(now());
     sample_load();
@@ -401,8 +399,6 @@ void Host::arm() {
     timer_when_ = *next;
     timer_ = runtime_.at(*next, std::min(distance / 8, kTimerSlack), [this] {
         timer_.reset();
-        stack_->on_timer_lag(now() - timer_when_, now());
-        share_->on_timer_lag(now() - timer_when_, now());
         touch();
     });
 }
@@ -418,13 +414,12 @@ void Host::sample_load() {
     stack_->set_load(*load_, now());
 }
 
-// Every node of the loop is late with it, and says so.
 void Host::judge_lag() {
-    const auto lateness = stack_->node().lateness(now());
+    const auto lateness = stack_->node().overload(now());
     if (lateness && !is_overloaded_) {
         health_.raise(telemetry::HealthCode::overloaded, "",
-                      "its probes went out " + std::to_string(base::in_ms(*lateness)) +
-                          " ms late; it accuses nobody until it is on time again",
+                      "its timers ran " + std::to_string(base::in_ms(*lateness)) +
+                          " ms late; it waits longer before it takes a peer for dead",
                       now());
     } else if (!lateness && is_overloaded_) {
         health_.clear(telemetry::HealthCode::overloaded);

@@ -10,7 +10,6 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "base/slowness.hpp"
 #include "io/control/control.hpp"
 #include "io/control/node_control.hpp"
 #include "io/files/temp_dir_testing.hpp"
@@ -210,25 +209,6 @@ TEST(Host, EveryFigureBecomesAPointOfAMetric) {
     for (const auto& [name, count] : names)
         EXPECT_EQ(count, 1) << name;
     EXPECT_TRUE(names.contains("mesh.directory.size") && names.contains("mesh.export.batches"));
-}
-
-TEST(Host, ANodeThatStartsOnALoopThatLagsIsSlowAtOnce) {
-    Runtime runtime;
-    const LoopShare::Ref share = LoopShare::of(runtime);
-    Peer newcomer(runtime, std::nullopt);
-    const auto is_slow = [&] {
-        share->on_timer_lag(1s, runtime.now());  // Of another node.
-        newcomer.host->touch();
-        return newcomer.host->stack().node().slowness(runtime.now()) == base::Slowness::kMax;
-    };
-    EXPECT_TRUE(run_until(runtime, is_slow));
-    const base::TimePoint then = runtime.now() + 1h;
-    EXPECT_FALSE(share->lag(then));
-    share->on_timer_lag(300ms, then);
-    share->on_timer_lag(1ms, then + 100ms);
-    EXPECT_EQ(share->lag(then + 100ms).value().delay, 300ms) << "a timer that is on time by chance hides nothing";
-    share->on_timer_lag(1ms, then + 300ms);
-    EXPECT_EQ(share->lag(then + 300ms).value().delay, 1ms);
 }
 
 TEST(Host, AnIdlePairWakesSeldom) {

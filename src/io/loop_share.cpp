@@ -6,25 +6,10 @@
 
 namespace grapevine::io {
 
-namespace {
-
-constexpr base::Duration kLagMoment = std::chrono::milliseconds(250);
-constexpr base::Duration kLagKept = std::chrono::seconds(1);
-
-}  // namespace
-
 LoopShare::Ref LoopShare::of(Runtime& runtime) {
     Ref share = runtime.share().lock();
     if (!share) runtime.share() = share = std::make_shared<LoopShare>(runtime.now());
     return share;
-}
-
-void LoopShare::on_timer_lag(base::Duration delay, base::TimePoint now) {
-    if (delay >= lag_.delay || now >= lag_.at + kLagMoment) lag_ = {delay, now};
-}
-
-std::optional<LoopShare::Lag> LoopShare::lag(base::TimePoint now) const {
-    return now < lag_.at + kLagKept ? std::optional(lag_) : std::nullopt;
 }
 
 ProcessLoad LoopShare::load_of_node(base::TimePoint now) {

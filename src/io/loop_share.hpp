@@ -1,10 +1,9 @@
 #pragma once
 
-// What the nodes of one loop have alike, and hold once: verified statements, the load of their process, and how late
-// their timers run. It lives as long as one of them does, and belongs to the loop's thread.
+// What the nodes of one loop have alike, and hold once: verified statements, and the load of their process. It
+// lives as long as one of them does, and belongs to the loop's thread.
 
 #include <memory>
-#include <optional>
 
 #include "base/verification_memo.hpp"
 #include "directory/statement_pool.hpp"
@@ -26,21 +25,11 @@ public:
     // The load of the process, divided by the number of its nodes. At most a second old.
     [[nodiscard]] ProcessLoad load_of_node(base::TimePoint now);
 
-    // A node that has just started, or that packets keep busy, sees none of its own timers run late.
-    struct Lag {
-        base::Duration delay{};
-        base::TimePoint at = base::TimePoint::min();
-    };
-    void on_timer_lag(base::Duration delay, base::TimePoint now);
-    // The longest delay of the last moment. Absent: no timer has run for a second.
-    [[nodiscard]] std::optional<Lag> lag(base::TimePoint now) const;
-
 private:
     directory::StatementPool statements_;
     base::VerificationMemo verified_{256};  // Summaries and publications reach all nodes at about the same time.
     LoadSampler sampler_;
     ProcessLoad load_;
-    Lag lag_;
     base::TimePoint sample_after_ = base::TimePoint::min();
 };
 

@@ -42,7 +42,8 @@ void HyParView::on_message(const EndpointId& from, const wire::MembershipMessage
         return;
     }
     start_shuffle_timer(now);
-    std::erase_if(requests_, [now](const Request& r) { return r.kind == RequestKind::answer && r.until <= now; });
+    std::erase_if(requests_,
+                  [now](const Request& r) { return r.kind == RequestKind::answer && r.timeout.due() <= now; });
     ++counters_.received[message.index()];
     if (is_within_budget(from, message, now)) {
         std::visit([&](const auto& m) { on(from, m, now, out); }, message);
@@ -228,7 +229,7 @@ bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint no
         requests_.erase(oldest_ask);
     }
     const Duration hold = kind == RequestKind::answer ? config_.answer_hold : request_timeout_;
-    requests_.push_back({to, now + hold, kind, now});
+    requests_.push_back({to, {now, hold}, kind, now});
     return true;
 }
 

@@ -55,7 +55,7 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "base/strangers.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "membership/eviction.hpp"
 #include "membership/views.hpp"
 #include "telemetry/ledger.hpp"
@@ -85,7 +85,7 @@ inline constexpr std::size_t kOwnerWalks = 3;
 enum class Growth : std::uint8_t { by_walks, by_owner };
 // What a peer that is asked for room does if it has little.
 enum class Asking : std::uint8_t {
-    polite,     // It refuses if it has more neighbours than its capacity. iroh and release 0.1.0 pass the request on.
+    polite,     // It refuses if it has more neighbours than its capacity. iroh passes the request on.
     insisting,  // It goes up to active_view_max.
 };
 
@@ -204,12 +204,7 @@ public:
     // Says goodbye to all neighbours and forgets everything but the counters.
     void quit(TimePoint now, Effects& out);
 
-    // This node is short of CPU time until then. Unless it has fewer than refill_at_once_below neighbours, its requests
-    // get request_timeout_max, and it asks nobody else meanwhile: each try costs a handshake.
-    void set_late(TimePoint until);
-    // Added to the timeouts of requests, also to those that run (base/slowness.hpp).
-    void set_slowness(Duration slowness) { slowness_ = slowness; }
-    void on_deadline(TimePoint now, Effects& out);
+    void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
     [[nodiscard]] const std::vector<EndpointId>& active() const { return views_.active().items(); }
@@ -229,7 +224,7 @@ private:
     enum class RequestKind : std::uint8_t { ask, refill, answer };
     struct Request {
         EndpointId peer;
-        TimePoint until;
+        base::Timeout timeout;
         RequestKind kind;
         TimePoint sent;
     };
@@ -280,7 +275,7 @@ private:
 
     void refill(const EndpointId* skip, TimePoint now, Effects& out);
     void update_refill_timer(TimePoint now);
-    void expire_requests(TimePoint now, Effects& out);
+    void expire_requests(base::Now now, Effects& out);
     void time_answer(const EndpointId& from, TimePoint now);
     void start_shuffle_timer(TimePoint now);
     [[nodiscard]] bool below_capacity() const;
@@ -307,7 +302,6 @@ private:
     EvictionPolicy evictions_;
     base::SourceBudget joins_{base::strangers::kJoins}, walks_{base::strangers::kWalks};
     Duration refill_backoff_;
-    Duration slowness_{};
     bool connected_ = false;
     Counters counters_;
 };

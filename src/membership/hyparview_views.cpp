@@ -185,22 +185,7 @@ void HyParView::update_refill_timer(TimePoint now) {
     }
 }
 
-// What crossed a Disconnect or an answer comes late, too. If it were taken for a new request, evictions would echo.
-void HyParView::set_late(TimePoint until) {
-    for (Parted& parted : parted_)
-        parted.until = std::max(parted.until, until);
-    for (Request& request : requests_)
-        if (request.kind == RequestKind::answer) request.until = request.sent + 3 * config_.answer_hold;
-    if (active().size() < config_.refill_at_once_below) return;
-    request_timeout_ = config_.request_timeout_max;
-    for (Request& request : requests_)
-        if (request.kind != RequestKind::answer) request.until = request.sent + request_timeout_;
-    if (refill_at_) refill_at_ = std::max(*refill_at_, until);
-    for (Former& former : former_)
-        former.ask_at = std::max(former.ask_at, until);
-}
-
-void HyParView::on_deadline(TimePoint now, Effects& out) {
+void HyParView::on_deadline(base::Now now, Effects& out) {
     expire_requests(now, out);
     if (shuffle_at_ && *shuffle_at_ <= now) {
         shuffle(out);
@@ -209,17 +194,17 @@ void HyParView::on_deadline(TimePoint now, Effects& out) {
     take_back(now, out);
     if (refill_at_ && *refill_at_ <= now) {
         refill_backoff_ = std::min(refill_backoff_ * 2, config_.refill_interval_max);
-        refill_at_ = now + refill_backoff_;
+        refill_at_ = now + now.stretch(refill_backoff_);
         refill(nullptr, now, out);
     }
     update_refill_timer(now);
 }
 
 // One that we asked on our own account and that did not answer leaves the passive view too.
-void HyParView::expire_requests(TimePoint now, Effects& out) {
+void HyParView::expire_requests(base::Now now, Effects& out) {
     bool any = false;
     for (std::size_t i = 0; i < requests_.size();) {
-        if (requests_[i].until + slowness_ > now) {
+        if (!requests_[i].timeout.expires(now)) {
             ++i;
             continue;
         }
@@ -281,7 +266,7 @@ std::optional<TimePoint> HyParView::next_deadline() const {
     for (const Former& former : former_)
         deadline = base::earliest(deadline, former.ask_at);
     for (const Request& request : requests_)
-        if (request.kind != RequestKind::answer) deadline = base::earliest(deadline, request.until + slowness_);
+        if (request.kind != RequestKind::answer) deadline = base::earliest(deadline, request.timeout.due());
     return deadline;
 }
 

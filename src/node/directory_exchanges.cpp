@@ -25,33 +25,25 @@ DirectoryExchanges::Exchange* DirectoryExchanges::begin(const base::EndpointId& 
     return &opened;
 }
 
-void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach,
-                                         base::TimePoint now, Work& work) {
+void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::Now now,
+                                         Work& work) {
     std::erase_if(new_since_, [&](const auto& item) { return !is_neighbor_(item.first); });
     new_since_[peer] = now;
     const bool is_newcomer = directory_.size() <= 1;
     if (is_newcomer) has_exchanged_ = false;
     const bool leads = directory_.self() < peer;
     const bool is_small = !is_newcomer && directory_.size() <= directory::kSmallMeshMax;
-    if (is_small && leads && slowness_ > kExchangePause) {
-        planned_[peer] = {now, true};
-        return;
-    }
     const bool begins = is_small ? leads : company == Company::had_none;
     if (begins) begin(peer, 1, work);
     if (begins || is_small) return;
     // The other side begins first, if it sees a reason.
-    planned_[peer] = {now + kExchangePause * (leads || is_newcomer ? 1 : 4),
+    planned_[peer] = {now + now.stretch(kExchangePause) * (leads || is_newcomer ? 1 : 4),
                       reach == Reach::unknown_or_nat && !is_newcomer};
 }
 
-void DirectoryExchanges::spread(const std::vector<base::EndpointId>& neighbors, base::TimePoint now) {
+void DirectoryExchanges::spread(const std::vector<base::EndpointId>& neighbors, base::Now now) {
     for (const base::EndpointId& peer : neighbors)
-        planned_.try_emplace(peer, Planned{now + kExchangePause}).first->second.is_certain = true;
-}
-
-base::TimePoint DirectoryExchanges::due_of(const Planned& planned) const {
-    return std::clamp(late_until_, planned.due + slowness_, planned.due + kPutOffMax);
+        planned_.try_emplace(peer, Planned{now + now.stretch(kExchangePause)}).first->second.is_certain = true;
 }
 
 bool DirectoryExchanges::seems_to_know_more(const base::EndpointId& peer) const {
@@ -65,7 +57,7 @@ void DirectoryExchanges::begin_planned(base::TimePoint now, Work& work) {
     std::vector<base::EndpointId> peers;
     std::erase_if(planned_, [&](const auto& item) {
         const auto& [peer, planned] = item;
-        if (due_of(planned) > now) return false;
+        if (planned.due > now) return false;
         const bool is_wanted =
             planned.is_certain || directory_.size() <= directory::kSmallMeshMax || seems_to_know_more(peer);
         if (is_wanted && is_neighbor_(peer)) peers.push_back(peer);
@@ -112,7 +104,7 @@ void DirectoryExchanges::on_deadline(base::TimePoint now, Work& work) {
 std::optional<base::TimePoint> DirectoryExchanges::next_deadline() const {
     std::optional<base::TimePoint> next;
     for (const auto& [peer, planned] : planned_)
-        next = base::earliest(next, due_of(planned));
+        next = base::earliest(next, planned.due);
     for (const auto& [id, open] : open_)
         if (open.held) next = base::earliest(next, answer_at(open));
     for (const auto& [peer, elsewhere] : elsewhere_)
@@ -140,7 +132,7 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
         planned_.erase(from.id);
         tracer_.sync_served(exchange, from.id, turn, now);
         it = open_.try_emplace(exchange, Exchange{from.id, 0, {directory_, from.id, ledger_}}).first;
-        if (const auto since = new_since_.extract(from.id); since && now - since.mapped() < kPutOffMax)
+        if (const auto since = new_since_.extract(from.id); since && now - since.mapped() < kNewNeighborFor)
             if (is_neighbor_(from.id)) it->second.session.set_neighbor_since(since.mapped());
         if (must_hold(from.id)) {
             it->second.held = turn;
@@ -162,7 +154,7 @@ bool DirectoryExchanges::must_hold(const base::EndpointId& peer) const {
 }
 
 base::TimePoint DirectoryExchanges::answer_at(const Exchange& held) const {
-    return must_hold(held.peer) ? held.held_at + kHoldMax + slowness_ : held.held_at;
+    return must_hold(held.peer) ? held.held_at + kHoldMax : held.held_at;
 }
 
 void DirectoryExchanges::answer_held(base::TimePoint now, Work& work) {

@@ -1,30 +1,16 @@
 #pragma once
 
-// Directory exchanges (directory/reconcile.hpp) with peers of the own mesh: turns of the frame SyncTurn, one after the
-// other, until neither side lacks anything.
+// Runs anti-entropy (directory/reconcile.hpp) with peers of the own mesh, on streams of the mesh protocol. At most
+// kSyncsMax run at a time.
 //
 // Rules
-//  1. At most kSyncsMax at a time, both ways; more are refused.
-//  2. One that this node began and that failed is tried again while the peer is a neighbour, kSyncAttemptsMax times in
-//     all: after a restart of the peer, the first attempt may have gone to the connection of its former life. A
-//     newcomer stays one for all attempts, unless another exchange has ended well.
-//  3. A neighbour that keeps its link with this node and sends elsewhere may talk to another node with our key: it is
-//     asked what it has heard from us, after kAskedElsewhere; again soon while its answers hold what we did not say,
-//     and else at leisure, until it sends here again, and the other node has been silent for a while.
-//  4. One that is begun as a probe, or to mend a flaw, is not tried again: the directory has its own pace for that.
-//  5. spread() begins one with each neighbour, after a pause in which more news may come.
-//  6. With a new neighbour one is begun at once: by a node that knows nobody or had no neighbour, and in a small mesh
-//     by the side with the smaller id. In a large mesh each join changes a dozen links, and each exchange would cost a
-//     handshake. So there it is begun after a pause, and only if the neighbour seems to know what this node does not,
-//     or if this node may be behind a NAT: neighbours say on such a session at which address they see it.
-//     While a small mesh is slow, the side with the smaller id also waits: the other may be a newcomer, and begin.
-//  7. While this node is late, those of rules 5 and 6 that have a pause wait, for kPutOffMax at most. While the mesh is
-//     slow, the pause is longer.
-//  8. While this node is fetching its first directory, it answers only afterwards, or after kHoldMax. Other newcomers
-//     would get a part, and the rest is not passed on; and what the first neighbour tells would seem to be news. Of two
-//     that fetch from each other, the one with the smaller id answers at once.
-//  9. The first exchange that a new neighbour begins leaves out what gossip has brought since they are neighbours. In a
-//     mass join that is most of the directory.
+//  1. A node syncs with a new neighbour: at once if it had none or the mesh is small. In a large mesh each sync would
+//     cost a handshake, so it syncs only if the neighbour seems to know more, or to learn its own public address.
+//     A failed attempt is repeated, because it may have gone to the connection of the peer's previous incarnation.
+//  2. While a node fetches its first directory, it answers other nodes' syncs only afterwards, or after kHoldMax. They
+//     would get a part only.
+//  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We ask
+//     it what it has heard from us, until that ends.
 
 #include <cstddef>
 #include <cstdint>
@@ -34,7 +20,7 @@
 #include <string_view>
 
 #include "base/ids.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "directory/directory.hpp"
 #include "directory/reconcile.hpp"
 #include "node/service.hpp"
@@ -47,7 +33,7 @@ inline constexpr std::size_t kSyncsMax = 64;
 inline constexpr std::uint32_t kSyncAttemptsMax = 3;
 inline constexpr base::Duration kExchangePause = std::chrono::milliseconds(200);
 inline constexpr base::Duration kHoldMax = std::chrono::seconds(2);
-inline constexpr base::Duration kPutOffMax = std::chrono::seconds(10);
+inline constexpr base::Duration kNewNeighborFor = std::chrono::seconds(10);
 inline constexpr base::Duration kAskedElsewhere = std::chrono::seconds(2);
 inline constexpr base::Duration kAskedElsewhereLater = std::chrono::seconds(20);
 
@@ -64,15 +50,12 @@ public:
                        IsNeighbor is_neighbor)
         : directory_(directory), tracer_(tracer), ledger_(ledger), is_neighbor_(std::move(is_neighbor)) {}
 
-    // Rule 6.
     enum class Company : std::uint8_t { had_none, had_some };
     enum class Reach : std::uint8_t { is_public, unknown_or_nat };
-    void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::TimePoint now, Work& work);
-    void set_late(base::TimePoint until) { late_until_ = until; }
-    void set_slowness(base::Duration slowness) { slowness_ = slowness; }
+    void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::Now now, Work& work);
     void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
-    void spread(const std::vector<base::EndpointId>& neighbors, base::TimePoint now);
-    // Rule 3.
+    // Syncs with each neighbour, after a pause in which more news may come.
+    void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
     void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
     void on_deadline(base::TimePoint now, Work& work);
@@ -87,7 +70,7 @@ public:
                           base::TimePoint now, Work& work) override;
     void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
 
-    // Rule 8: this node is fetching its first directory.
+    // This node is fetching its first directory.
     [[nodiscard]] bool is_fetching() const { return fetching() != open_.end(); }
     [[nodiscard]] std::size_t size() const { return open_.size(); }
     [[nodiscard]] const DirectoryExchangeCounters& counters() const { return counters_; }
@@ -97,7 +80,7 @@ private:
         base::EndpointId peer;
         std::uint32_t attempt = 0;  // 0: the peer began it.
         directory::SyncSession session;
-        std::optional<wire::SyncTurn> held{};  // Rule 8: the peer's first turn,
+        std::optional<wire::SyncTurn> held{};  // The peer's first turn while it waits,
         base::TimePoint held_at{};             // and when it came.
     };
     using Open = std::map<ExchangeId, Exchange>;
@@ -111,7 +94,6 @@ private:
     };
 
     Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null: refused.
-    [[nodiscard]] base::TimePoint due_of(const Planned& planned) const;
     [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
     void begin_planned(base::TimePoint now, Work& work);
     [[nodiscard]] Open::const_iterator fetching() const;
@@ -128,9 +110,7 @@ private:
     std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send there.
     std::map<base::EndpointId, Planned> planned_;            // With neighbours.
     std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
-    base::TimePoint late_until_ = base::TimePoint::min();
-    base::Duration slowness_{};
-    bool has_exchanged_ = false;  // Since this node was a newcomer.
+    bool has_exchanged_ = false;                             // Since this node was a newcomer.
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;
 };

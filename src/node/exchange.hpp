@@ -27,7 +27,6 @@ struct Peer {
     Standing standing = Standing::visitor;
     base::SocketAddr remote{};  // Where it is seen from here.
     base::Duration rtt{};       // Of the connection, smoothed.
-    wire::Release release{};    // By its hello. Not told: it closes the session on a frame that came after 0.1.0.
 };
 
 // Those that this node begins have even numbers, those of peers odd ones. Each side's ascend, and none is used twice.
@@ -52,7 +51,6 @@ struct BeginExchange {
     Last last = Last::yes;
     Way way = Way::dial;
     bool members_only = false;            // Not with a peer of another mesh.
-    bool since_0_2 = false;               // Not with one of release 0.1.0, which would close the session on it.
     std::optional<base::TimePoint> by{};  // All is over by then, the dial included; absent: the layer below decides.
 };
 // Nothing happens where the exchange is over.

@@ -11,13 +11,11 @@ namespace {
 
 // More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
 constexpr std::size_t kNewcomerFetchesMax = 40;
-constexpr base::Duration kOwnDispatchBusy = std::chrono::milliseconds(50);
-// Among 100 meshes that is the longest wait. Else four of five packets on an idle backbone would be for announcements.
-constexpr base::Duration kBackboneDispatchSteady = std::chrono::milliseconds(10);
+constexpr base::Duration kMeshDispatchMax = std::chrono::milliseconds(50);
+// Else four of five packets on an idle backbone would be announcements. Less than gateways wait for each other.
+constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
 // A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
 constexpr int kMeshShufflesRarer = 10;
-// Timers are 50 ms late then. Our own choice.
-constexpr base::Duration kMeshHoldsTreeAbove = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -40,15 +38,11 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
                                                               std::to_string(config_.topics_max) + " topics");
         }
         TopicConfig config = config_.topic;
-        if (topic == config_.mesh_topic || topic == config_.backbone_topic) {
-            config.broadcast.dispatch_timeout_busy = kOwnDispatchBusy;
-            config.broadcast.pull.is_allowed = false;
-        }
-        if (topic == config_.backbone_topic) config.broadcast.dispatch_timeout_steady = kBackboneDispatchSteady;
+        if (topic == config_.backbone_topic) config.broadcast.dispatch_timeout_max = kBackboneDispatchMax;
         if (topic == config_.mesh_topic) {
             config.membership.growth = membership::Growth::by_owner;
             config.membership.shuffle_interval *= kMeshShufflesRarer;
-            config.broadcast.hold_tree_above = kMeshHoldsTreeAbove;
+            config.broadcast.dispatch_timeout_max = kMeshDispatchMax;
             config.broadcast.newcomer_fetches_max = kNewcomerFetchesMax;
         }
         it = topics_
@@ -89,7 +83,7 @@ base::Result<broadcast::Receipt> Gossip::broadcast(const base::TopicId& topic, b
 }
 
 void Gossip::on_message(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message,
-                        base::TimePoint now, GossipEffects& out) {
+                        base::Now now, GossipEffects& out) {
     const auto it = topics_.find(topic);
     if (it == topics_.end()) {
         ++counters_.unknown_topic;
@@ -114,17 +108,7 @@ void Gossip::on_peer_lost(const base::TopicId& topic, const base::EndpointId& pe
     forward(topic, out);
 }
 
-void Gossip::set_late(base::TimePoint until) {
-    for (auto& [id, topic] : topics_)
-        topic.set_late(until);
-}
-
-void Gossip::set_slowness(base::Duration slowness) {
-    for (auto& [id, topic] : topics_)
-        topic.set_slowness(slowness);
-}
-
-void Gossip::on_deadline(base::TimePoint now, GossipEffects& out) {
+void Gossip::on_deadline(base::Now now, GossipEffects& out) {
     for (auto& [id, topic] : topics_) {
         const auto deadline = topic.next_deadline();
         if (deadline && *deadline <= now) {

@@ -67,18 +67,14 @@ public:
     base::Result<broadcast::Receipt> broadcast(const base::TopicId& topic, base::Bytes content, wire::ScopeKind scope,
                                                base::TimePoint now, GossipEffects& out);
 
-    void on_message(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message,
-                    base::TimePoint now, GossipEffects& out);
+    void on_message(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message, base::Now now,
+                    GossipEffects& out);
     // The last connection to the peer is gone, or dialling it failed.
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, GossipEffects& out);
     // The same for one topic alone: it must not, or cannot, be spoken with the peer.
     void on_peer_lost(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
-    // This node is short of CPU time until then.
-    void set_late(base::TimePoint until);
-    // See base/slowness.hpp.
-    void set_slowness(base::Duration slowness);
-    void on_deadline(base::TimePoint now, GossipEffects& out);
+    void on_deadline(base::Now now, GossipEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     // Null when not in the topic.

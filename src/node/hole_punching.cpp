@@ -12,13 +12,11 @@ void HolePunching::seek(const base::EndpointId& peer, const std::optional<base::
     wire::PunchMe punch = own_word_to(peer);
     punch.fresh = fresh;
     BeginExchange begin{work.next_exchange(), peer, std::move(punch)};
-    begin.since_0_2 = true;
     work.tell(std::move(begin));
 }
 
 void HolePunching::introduce(const base::EndpointId& via, const base::EndpointId& peer, Work& work) {
     BeginExchange begin{work.next_exchange(), via, wire::Introduce{peer, observed_.to_punch()}};
-    begin.since_0_2 = true;
     work.tell(std::move(begin));
 }
 
@@ -26,7 +24,6 @@ void HolePunching::locate(const base::EndpointId& via, const base::EndpointId& w
     if (locating_.size() >= kLocatesMax) return;
     ++counters_.locates;
     BeginExchange begin{work.next_exchange(), via, wire::Locate{who}};
-    begin.since_0_2 = true;
     locating_[begin.exchange] = who;
     work.tell(std::move(begin));
 }
@@ -70,7 +67,6 @@ void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::
     if (is_linked || from.standing != Standing::member || !dialled_for_others_.take(kDialledForOthers, now)) return;
     BeginExchange begin{work.next_exchange(), locate.who,
                         wire::PunchMe{from.id, {}}};  // The connection is what counts.
-    begin.since_0_2 = true;
     begin.members_only = true;
     work.tell(std::move(begin));
 }
@@ -95,7 +91,6 @@ void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Int
     const Way way = is_neighbor_(introduce.to) ? Way::any : Way::existing;
     BeginExchange begin{work.next_exchange(), introduce.to, wire::PunchMe{from.id, std::move(addresses)}, Last::yes,
                         way};
-    begin.since_0_2 = true;
     work.tell(std::move(begin));
     work.tell(EndExchange{exchange});
 }

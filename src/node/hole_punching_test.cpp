@@ -51,7 +51,6 @@ TEST_F(HolePunchingTest, BothSidesHearWhereTheOtherWaits) {
     const auto asked = told<BeginExchange>();
     ASSERT_EQ(asked.size(), 1U);
     EXPECT_EQ(asked[0].frame, wire::MeshFrame(wire::PunchMe{id(1), {at(1)}}));
-    EXPECT_TRUE(asked[0].since_0_2);
     receive({id(2)}, asked[0].exchange, wire::PunchMe{id(2), {at(2)}});
     ASSERT_EQ(told<SuggestPaths>().size(), 1U);
     EXPECT_EQ(told<SuggestPaths>()[0].peer, id(2));

@@ -140,12 +140,9 @@ void Node::Impl::on_neighbor_up(const base::TopicId& topic, const base::Endpoint
     mesh_->remembered.forget(peer);
     work_.tell(MeshNeighborChanged{NeighborChange::up, peer});
     update_neighbors();
-    if (mesh_->directory.size() > directory::kSmallMeshMax && mesh_->directory.find(peer) != nullptr)
-        mesh_->top_up.on_member_gained(mesh_->directory.size(), now_);
     using enum DirectoryExchanges::Company;
     using enum DirectoryExchanges::Reach;
     const bool is_alone = mesh_neighbors().size() == 1;
-    mesh_->exchanges.set_slowness(slowness_.at(now_));
     mesh_->exchanges.on_new_neighbor(peer, is_alone ? had_none : had_some,
                                      observed_.mapping() == paths::NatMapping::none ? is_public : unknown_or_nat, now_,
                                      work_);
@@ -304,6 +301,7 @@ void Node::Impl::carry_out(paths::LinkEffects& effects) {
 
 // Rule 3.
 void Node::Impl::on_silent(const paths::Silent& silent) {
+    if (silent.hears_nobody) health_.on_isolated(now_);
     silent_until_[silent.peer] = now_ + kSilenceMax;
     const auto reason = silent.cause == paths::SilenceCause::unreachable ? wire::AccusationReason::unreachable
                                                                          : wire::AccusationReason::silent;
@@ -324,8 +322,6 @@ void Node::Impl::abandon(const base::EndpointId& peer) {
 
 void Node::Impl::on_deadline() {
     monitor_.on_deadline(now_, work_.links);
-    if (is_late()) gossip_.set_late(monitor_.late_until());
-    gossip_.set_slowness(slowness_.at(now_));
     gossip_.on_deadline(now_, work_.gossip);
     std::vector<base::EndpointId> given_up;
     for (const auto& [peer, until] : silent_until_)
@@ -349,7 +345,7 @@ std::optional<base::TimePoint> Node::Impl::next_deadline() const {
     for (const auto& [topic, seeds] : topic_seeds_)
         deadline = base::earliest(deadline, seeds.next_deadline());
     if (!mesh_) return deadline;
-    deadline = base::earliest(deadline, mesh_->top_up.next_deadline());
+    deadline = base::earliest(deadline, mesh_->refill.next_deadline());
     deadline = base::earliest(deadline, mesh_->exchanges.next_deadline());
     deadline = base::earliest(deadline, mesh_->directory.next_deadline());
     deadline = base::earliest(deadline, mesh_->seeds.next_deadline());
@@ -445,7 +441,7 @@ void Node::on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_v
 
 void Node::on_unreachable(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
     if (impl_->left_) return;
-    impl_->handle(now, out, [&] { impl_->monitor_.unreachable(peer, now, impl_->work_.links); });
+    impl_->handle(now, out, [&] { impl_->monitor_.unreachable(peer, impl_->now_, impl_->work_.links); });
 }
 
 void Node::heard(const base::EndpointId& peer, base::TimePoint at, base::TimePoint now, Effects& out) {
@@ -464,18 +460,17 @@ void Node::on_deadline(base::TimePoint now, Effects& out) {
     if (!impl_->left_) impl_->handle(now, out, [&] { impl_->on_deadline(); });
 }
 std::optional<base::TimePoint> Node::next_deadline() const {
-    if (impl_.take_change()) deadline_ = impl_->next_deadline();
+    if (impl_.take_change()) {
+        deadline_ = impl_->next_deadline();
+        impl_->expected_at_ = deadline_ ? std::optional(std::max(*deadline_, impl_->now_.time())) : std::nullopt;
+    }
 #ifndef NDEBUG
     GRAPEVINE_ASSERT(deadline_ == impl_->next_deadline(), "only inputs move the deadline");
 #endif
     return deadline_;
 }
-void Node::on_timer_lag(base::Duration lag, base::TimePoint now) {
-    impl_->slowness_.on_timer(lag, now);
-    impl_->monitor_.on_timer_lag(lag, now);
-}
-base::Duration Node::slowness(base::TimePoint now) const {
-    return impl_->slowness_.at(now);
+base::Now Node::at(base::TimePoint now) const {
+    return impl_->health_.at(now);
 }
 void Node::leave(base::TimePoint now, Effects& out) {
     if (!impl_->left_) impl_->handle(now, out, [&] { impl_->leave(); });

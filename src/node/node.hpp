@@ -21,7 +21,7 @@
 //     minute), and a small mesh would then fall into parts that know of each other but have no link.
 //  7. A Join is always answered, also from a neighbour: it has restarted before it was missed, and knows nobody.
 //  8. A newcomer gets one neighbour by its join, as a rule, and no random walk evicts anybody for it. A node that is
-//     short of neighbours asks members whose digests show room, until it has kNeighborsWanted (top_up.hpp).
+//     short of neighbours asks members whose digests show room, until it has kNeighborsWanted (neighbor_refill.hpp).
 //  9. A node whose places were taken by a flood of newcomers from one network (membership/eviction.hpp) asks members of
 //     other networks to be its neighbours.
 // 10. Gossip passes a statement on only if the directory finds some merit in it. Else a flood of junk would use up the
@@ -29,8 +29,6 @@
 // 11. Gossip does not pass on what it has carried lately. So if an exchange brings back a digest that the mesh has seen
 //     and forgotten, as after a short partition, this node begins an exchange with each of its neighbours.
 // 12. A member that was cut off and answers a probe (directory/probes.hpp) is asked to be a neighbour; one a second.
-// 13. While this node is late (paths/link_monitor.hpp), it accuses nobody.
-// 14. Long before that, whatever is done because an answer is missing waits longer (base/slowness.hpp).
 
 #include <functional>
 #include <memory>
@@ -48,8 +46,8 @@
 #include "directory/twin.hpp"
 #include "fabric/fabric_types.hpp"
 #include "node/known_relays.hpp"
+#include "node/neighbor_refill.hpp"
 #include "node/node_types.hpp"
-#include "node/top_up.hpp"
 #include "paths/address_book.hpp"
 #include "paths/observed_addresses.hpp"
 #include "paths/seeds.hpp"
@@ -128,9 +126,8 @@ public:
     void give_up_found(const base::EndpointId& peer, base::TimePoint now, Effects& out);
     void set_seed(const wire::EndpointAddr& seed, base::TimePoint now, Effects& out);
     void set_load(const wire::Load& load, base::TimePoint now, Effects& out);
-    // A timer of the host ran so much too late. Rules 13 and 14.
-    void on_timer_lag(base::Duration lag, base::TimePoint now);
-    [[nodiscard]] base::Duration slowness(base::TimePoint now) const;
+    // The time with the multiplier for timeouts (local_health.hpp).
+    [[nodiscard]] base::Now at(base::TimePoint now) const;
 
     void on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message,
                    base::TimePoint now, Effects& out);
@@ -295,8 +292,8 @@ public:
     // A name (`mesh1.broker.239dc9`), or 64 hex characters. Errors: not_found, or invalid when it fits several nodes.
     [[nodiscard]] base::Result<base::EndpointId> resolve(std::string_view name) const;
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
-    // Rule 13: by how much its probes were late; absent while it is on time.
-    [[nodiscard]] std::optional<base::Duration> lateness(base::TimePoint now) const;
+    // How late its timers run, while that is bad enough to tell the operator.
+    [[nodiscard]] std::optional<base::Duration> overload(base::TimePoint now) const;
     // Grows whenever a member comes, goes or moves.
     [[nodiscard]] std::uint64_t directory_version() const;
     [[nodiscard]] std::size_t members_of_type(std::string_view type) const;

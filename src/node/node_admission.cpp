@@ -89,7 +89,6 @@ void Node::Impl::let_go(const base::EndpointId& peer) {
 
 void Node::Impl::on_session_began(const Peer& peer) {
     mesh_->admission.session_began(peer.id, peer.standing);
-    mesh_->watch_server.on_session_began(peer);
     if (mesh_->admission.closed() && peer.standing == Standing::member) on_introduced(peer.id);
     for (Service* service : mesh_->services)
         service->on_peer_up(peer, now_, work_);
@@ -97,7 +96,6 @@ void Node::Impl::on_session_began(const Peer& peer) {
 
 void Node::Impl::on_session_ended(const base::EndpointId& peer, Standing standing) {
     mesh_->admission.session_ended(peer, standing);
-    mesh_->watch_server.on_session_ended(peer);
     if (!gossip_.wants(peer)) let_go(peer);
 }
 

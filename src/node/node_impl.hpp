@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "admission/rate_limits.hpp"
-#include "base/slowness.hpp"
 #include "base/token_bucket.hpp"
 #include "directory/directory.hpp"
 #include "node/delivery_spans.hpp"
 #include "node/directory_exchanges.hpp"
 #include "node/gossip.hpp"
 #include "node/hole_punching.hpp"
+#include "node/local_health.hpp"
 #include "node/mesh_admission.hpp"
 #include "node/mesh_delivery.hpp"
 #include "node/mesh_fabric.hpp"
@@ -61,7 +61,8 @@ public:
     template <typename Input>
     auto handle(base::TimePoint now, Effects& out, Input input) {
         const Tracer::Moment moment(tracer_);
-        now_ = now;
+        if (expected_at_ && now > *expected_at_) health_.on_timer_lag(now - *std::exchange(expected_at_, {}), now);
+        now_ = health_.at(now);
         work_.set_out(out);
         if constexpr (std::is_void_v<decltype(input())>) {
             input();
@@ -78,7 +79,6 @@ public:
     void announce_addrs();
     // The address book has only those members whom this node has dealt with. The directory has the others.
     void look_up(const base::EndpointId& peer, base::TimePoint now);
-    [[nodiscard]] bool is_late() const { return now_ < monitor_.late_until(); }  // Rule 13.
     void observe(const base::EndpointId& by, const base::SocketAddr& address,
                  paths::Vantage vantage = paths::Vantage::node_port);
     void on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message);
@@ -143,7 +143,7 @@ public:
         Questions questions;
         RevocationLists lists;
         std::vector<Service*> services;
-        TopUp top_up;
+        NeighborRefill refill;
         base::TimePoint resist_at;     // Rule 9: not before.
         base::TimePoint ask_found_at;  // Rule 12: not before.
         base::TokenBucket denials_told;
@@ -188,9 +188,10 @@ public:
     Gossip gossip_;
     paths::AddressBook book_;
     paths::LinkMonitor monitor_;
-    base::Slowness slowness_;
-    std::vector<base::SocketAddr> addrs_;  // Of this machine, as they are announced.
-    std::vector<wire::RelayUrl> relays_;   // By which it is reached, best first.
+    LocalHealth health_;
+    mutable std::optional<base::TimePoint> expected_at_;  // The last deadline that the driver was given.
+    std::vector<base::SocketAddr> addrs_;                 // Of this machine, as they are announced.
+    std::vector<wire::RelayUrl> relays_;                  // By which it is reached, best first.
     paths::ObservedAddresses observed_{[this](const auto& id) { return mesh_ && mesh_->admission.is_member(id); }};
     std::set<base::EndpointId> dialled_;              // Peers with a link that this node dialled.
     std::vector<base::EndpointId> witness_gateways_;  // Chosen at random (node_paths.cpp).
@@ -200,7 +201,7 @@ public:
     std::map<base::TopicId, paths::SeedDialer> topic_seeds_;    // The application's topics.
     std::map<base::EndpointId, base::TimePoint> silent_until_;  // Rule 3.
     bool left_ = false;
-    base::TimePoint now_;  // Of the input that is being handled.
+    base::Now now_;  // Of the input that is being handled.
     // An idle node asks for them regularly, so the directory is looked through only after it has changed.
     KnownRelays known_relays_;
     std::optional<std::uint64_t> known_relays_version_;  // Of the directory; absent: nobody has named a relay yet.
@@ -274,7 +275,7 @@ private:
     void broadcast_statement(const directory::BroadcastStatement& statement);
     void on_seed_doubted(const base::EndpointId& id);
     void replace_neighbor(const base::EndpointId& lost);
-    void top_up_neighbors();
+    void refill_neighbors();
     void say_whole(const base::EndpointId& peer, const base::Bytes& envelope);
     // A random member that has an address, is no neighbour, and `fits`.
     std::optional<wire::EndpointAddr> pick_member(

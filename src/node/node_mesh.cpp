@@ -89,7 +89,7 @@ Node::Impl::MeshPart::MeshPart(const MeshConfig& mesh, delivery::Incarnation inc
       questions(fabric, admission, node.delivery_spans_),
       lists(admission),
       services{&pings, &punching, &exchanges, &questions, &lists},
-      top_up(mesh.staleness * 2 / 3, rng) {}
+      refill(rng) {}
 
 void Node::Impl::start() {
     if (!mesh_) return;
@@ -174,8 +174,7 @@ void Node::Impl::on_directory_effect(const directory::Effect& effect, const std:
             [&](const directory::EntryAdded& e) {
                 const Within step(*this, tracer_.discovered(e.id, e.source));
                 on_known(e.id);
-                if (e.source != directory::Source::bootstrap)
-                    mesh_->top_up.on_member_added(mesh_->directory.size(), now_);
+                mesh_->refill.restart(mesh_neighbors().size(), mesh_->directory.size(), now_);
                 DirectoryChanged joined;
                 joined.id = e.id;
                 joined.name = mesh_->directory.name_of(e.id);
@@ -307,9 +306,8 @@ void Node::Impl::replace_neighbor(const base::EndpointId& lost) {
 }
 
 // Rule 8.
-void Node::Impl::top_up_neighbors() {
-    mesh_->top_up.on_slowness(slowness_.at(now_), now_);
-    const auto in_vain = mesh_->top_up.take_turn(now_);
+void Node::Impl::refill_neighbors() {
+    const auto in_vain = mesh_->refill.take_turn(now_);
     const bool knows_few = mesh_->exchanges.is_fetching() && mesh_->directory.size() <= directory::kSmallMeshMax;
     if (!in_vain || knows_few) return;
     // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
@@ -323,7 +321,6 @@ void Node::Impl::top_up_neighbors() {
         book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
         const auto asking =
             most <= kNeighborsWanted && *in_vain < 3 ? membership::Asking::polite : membership::Asking::insisting;
-        mesh_->top_up.on_asked();
         return gossip_.ask_for_room(mesh_->topic, member->id, asking, now_, work_.gossip);
     }
 }
@@ -356,9 +353,9 @@ void Node::Impl::on_seed_doubted(const base::EndpointId& id) {
 }
 
 void Node::Impl::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
-    if (!mesh_ || (is_late() && reason == wire::AccusationReason::connection_lost)) return;
-    mesh_->directory.on_neighbor_silent(peer, reason, now_);
-    mesh_->directory.on_deadline(now_, work_.directory);
+    // A node that was stopped finds its connections timed out.
+    if (!mesh_ || (reason == wire::AccusationReason::connection_lost && health_.overload(now_))) return;
+    mesh_->directory.on_neighbor_silent(peer, reason, now_, work_.directory);
 }
 
 const std::vector<base::EndpointId>& Node::Impl::mesh_neighbors() const {
@@ -374,7 +371,7 @@ bool Node::Impl::is_mesh_neighbor(const base::EndpointId& peer) const {
 void Node::Impl::update_neighbors() {
     if (left_) return;
     auto neighbors = mesh_neighbors();
-    mesh_->top_up.set_neighbors(neighbors.size(), now_);
+    mesh_->refill.restart(neighbors.size(), mesh_->directory.size(), now_);
     if (neighbors.size() > wire::kDigestNeighborsMax) neighbors.resize(wire::kDigestNeighborsMax);
     mesh_->directory.set_neighbors(std::move(neighbors), now_, work_.directory);
 }
@@ -399,9 +396,6 @@ void Node::Impl::say_to_lazy(const directory::Effects& effects) {
 }
 
 void Node::Impl::mesh_deadline() {
-    mesh_->exchanges.set_late(monitor_.late_until());
-    mesh_->exchanges.set_slowness(slowness_.at(now_));
-    mesh_->directory.set_slowness(slowness_.at(now_));
     mesh_->exchanges.on_deadline(now_, work_);
     mesh_->admission.on_deadline(now_, work_.admission);
     mesh_->delivery.outbox().on_deadline(now_, work_.outbox);
@@ -419,7 +413,6 @@ void Node::Impl::mesh_deadline() {
         mesh_->directory.set_counters(topic->broadcast().counters().payload_sent, quality.payload_received);
     }
     mesh_->directory.set_observers(mesh_->watch_server.observers(), now_);
-    mesh_->directory.set_late(monitor_.late_until());
     mesh_->directory.on_deadline(now_, work_.directory);
     paths::SeedEffects joins;
     mesh_->seeds.on_deadline(now_, joins);
@@ -428,7 +421,7 @@ void Node::Impl::mesh_deadline() {
     mesh_->remembered.on_deadline(now_, tries);
     for (const auto& attempt : tries)
         subscribe(mesh_->topic, &attempt.peer, paths::AddressSource::remembered);
-    top_up_neighbors();
+    refill_neighbors();
     resist_eclipse();
 }
 

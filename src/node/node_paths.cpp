@@ -123,7 +123,7 @@ std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId&
 }
 
 void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
-    if (!impl_->mesh_ || impl_->left_ || lateness(now)) return;  // Then all dials are slow, and would each cause more.
+    if (!impl_->mesh_ || impl_->left_) return;
     impl_->handle(now, out, [&] {
         for (const auto& via : impl_->introducers_to(peer))
             impl_->mesh_->punching.introduce(via, peer, impl_->work_);

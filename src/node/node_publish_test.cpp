@@ -241,7 +241,7 @@ TEST(NodePublish, AClosedMeshTakesItFromMembersOnly) {
     hello.type = "broker";
     hello.ticket = ticket_of(sender.id(), 3);
     ASSERT_EQ((*subject).greet(sender.id(), hello, Caller::them, subject.now()).standing, Standing::member);
-    (*subject).on_session_began({sender.id(), Standing::member, {}, {}, {}}, subject.now(), subject.out);
+    (*subject).on_session_began({sender.id(), Standing::member}, subject.now(), subject.out);
 
     const base::Bytes content = content_of(10);
     subject.gossip(sender.id(), wire::sign(key(2), notice_of(content)).envelope);

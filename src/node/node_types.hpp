@@ -83,8 +83,8 @@ struct MeshConfig {
     // Shared by the nodes of one process, outlives them; null: each verifies every signature itself.
     base::VerificationMemo* verified = nullptr;
     AdmissionConfig admission{};
-    wire::Release release{};  // Of the program, told to others. Not told: nothing is said, as by release 0.1.0.
-    KnownPeers known{};       // As known_peers() of this node's former life said.
+    wire::Release release{};                         // Of the program, told to others.
+    KnownPeers known{};                              // As known_peers() of this node's former life said.
     directory::StatementPool* statements = nullptr;  // As `verified`; null: each node stores every digest itself.
     base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
 };

@@ -139,8 +139,8 @@ const paths::AddressBook& Node::address_book() const {
     return impl_->book_;
 }
 
-std::optional<base::Duration> Node::lateness(base::TimePoint now) const {
-    return now < impl_->monitor_.late_until() ? std::optional(impl_->monitor_.lag()) : std::nullopt;
+std::optional<base::Duration> Node::overload(base::TimePoint now) const {
+    return impl_->health_.overload(now);
 }
 
 std::size_t Node::members_of_type(std::string_view type) const {
@@ -188,7 +188,6 @@ void append(std::vector<Figure>& figures, const std::string& prefix, const Topic
             {"control_received", quality.control_received},
             {"control_sent", quality.control_sent},
             {"grafts_sent", c.grafts_sent},
-            {"grafts_while_held", c.grafts_while_held},
             {"prunes_sent", c.prunes_sent},
             {"optimizations", c.optimizations},
             {"spoofed", c.spoofed},
@@ -223,7 +222,6 @@ void append(std::vector<Figure>& figures, const directory::Directory& directory)
             {"emitted_urgent", c.emitted_urgent},
             {"refutations", c.refutations},
             {"accusations_made", c.accusations_made},
-            {"accusations_held", c.accusations_held},
             {"confirmations_made", c.confirmations_made},
             {"died", c.died},
             {"left", c.left},
@@ -363,7 +361,7 @@ void append(std::vector<Figure>& figures, const WatchServer& watch_server, const
     const auto& own = watches.counters();
     for (std::size_t i = 0; i < kWatchRefusals; ++i)
         figures.push_back({"watchers.refused." + std::string(name(static_cast<WatchRefusal>(i))), told.refused[i]});
-    figures.push_back({"watchers.refused.second", told.replaced});  // By its name in 0.1.0, where it was the newer one.
+    figures.push_back({"watchers.replaced", told.replaced});
     append(figures, "watchers.",
            {{"taken", told.taken},
             {"slow", told.slow},
@@ -405,13 +403,12 @@ std::vector<Figure> Node::Impl::figures() const {
             is_mesh_topic(topic) ? "gossip." : "topic." + (is_backbone(topic) ? "backbone" : topic.short_hex()) + ".",
             *gossip_.find(topic));
     append(figures, "gossip.", {{"unknown_topic", gossip_.counters().unknown_topic}});
+    append(figures, "node.", {{"late_timers", health_.late_timers()}});
     append(figures, "paths.",
            {{"probes", monitor_.counters().probes},
             {"silent", monitor_.counters().silent},
             {"recovered", monitor_.counters().recovered},
             {"unreachable_hints", monitor_.counters().hints},
-            {"late_ticks", monitor_.counters().late_ticks},
-            {"stalls", monitor_.counters().stalls},
             {"endpoints_known", book_.size()},
             {"endpoints_displaced", book_.counters().endpoints_displaced},
             {"addresses_displaced", book_.counters().addresses_displaced},

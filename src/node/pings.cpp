@@ -93,7 +93,7 @@ void Pings::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& fra
 }
 
 void Pings::on_peer_up(const Peer& peer, base::TimePoint, Work& work) {
-    if (!peer.release.is_told() || peer.remote.port == 0 || paths::is_relayed(peer.remote)) return;
+    if (peer.remote.port == 0 || paths::is_relayed(peer.remote)) return;
     work.tell(
         BeginExchange{work.next_exchange(), peer.id, wire::ObservedAddress{peer.remote}, Last::yes, Way::existing});
 }

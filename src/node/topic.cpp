@@ -35,8 +35,7 @@ base::Result<broadcast::Receipt> Topic::broadcast(base::Bytes content, wire::Sco
     return receipt;
 }
 
-void Topic::on_message(const base::EndpointId& from, wire::TopicMessage message, base::TimePoint now,
-                       TopicEffects& out) {
+void Topic::on_message(const base::EndpointId& from, wire::TopicMessage message, base::Now now, TopicEffects& out) {
     if (const auto* membership = std::get_if<wire::MembershipMessage>(&message)) {
         membership_.on_message(from, *membership, now, membership_effects_);
         route_membership(now, out);
@@ -60,7 +59,7 @@ void Topic::quit(base::TimePoint now, TopicEffects& out) {
     route_membership(now, out);
 }
 
-void Topic::on_deadline(base::TimePoint now, TopicEffects& out) {
+void Topic::on_deadline(base::Now now, TopicEffects& out) {
     membership_.on_deadline(now, membership_effects_);
     route_membership(now, out);
     broadcast_.on_deadline(now, broadcast_effects_);

@@ -46,16 +46,11 @@ public:
     // See broadcast::Plumtree::broadcast.
     base::Result<broadcast::Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
                                                TopicEffects& out);
-    void on_message(const base::EndpointId& from, wire::TopicMessage message, base::TimePoint now, TopicEffects& out);
+    void on_message(const base::EndpointId& from, wire::TopicMessage message, base::Now now, TopicEffects& out);
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
     void quit(base::TimePoint now, TopicEffects& out);
 
-    void set_late(base::TimePoint until) { membership_.set_late(until); }
-    void set_slowness(base::Duration slowness) {
-        membership_.set_slowness(slowness);
-        broadcast_.set_slowness(slowness);
-    }
-    void on_deadline(base::TimePoint now, TopicEffects& out);
+    void on_deadline(base::Now now, TopicEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     // True while this topic has a use for a connection to the peer.

@@ -111,7 +111,6 @@ void WatchServer::on_open(const base::EndpointId& peer, const wire::OpenStream& 
     Watcher& watcher = watchers_[stream];
     watcher.peer = peer;
     watcher.subject = target->subject;
-    watcher.is_old = target->subject == wire::WatchSubject::directory && old_peers_.contains(peer);
     if (target->subject == wire::WatchSubject::meshes) {
         for (const auto& [mesh, known] : backbone.table().meshes())
             add_word(watcher, {now, wire::WatchMesh{mesh, wire::WatchMeshChange::appeared}});
@@ -121,16 +120,11 @@ void WatchServer::on_open(const base::EndpointId& peer, const wire::OpenStream& 
     pump(stream, watcher, now, out);
 }
 
-void WatchServer::on_session_began(const Peer& peer) {
-    if (peer.standing == Standing::visitor && !peer.release.is_told()) old_peers_.insert(peer.id);
-}
-
 directory::Observers WatchServer::observers() const {
     using enum directory::Observers;
     directory::Observers found = config_.type == kConsoleType ? some : none;
     for (const auto& [stream, watcher] : watchers_)
-        if (watcher.subject == wire::WatchSubject::directory)
-            found = std::max(found, watcher.is_old ? of_old_release : some);
+        if (watcher.subject == wire::WatchSubject::directory) found = some;
     return found;
 }
 
@@ -226,7 +220,7 @@ void WatchServer::tell_directory(Watcher& watcher, base::TimePoint now, base::By
     for (; it != entries.end() && chunk.size() < kWatchChunk; ++it) {
         const directory::Entry& entry = it->second;
         const bool own = entry.source == directory::Source::self;
-        const base::Duration age = own || watcher.is_old ? directory_.unheard_for(entry, now) : now - entry.heard_at;
+        const base::Duration age = own ? base::Duration{} : now - entry.heard_at;
         append(chunk, wire::WatchTold{age_ms(age), entry.envelope()});
         ++counters_.statements;
         watcher.told = it->first;

@@ -14,7 +14,6 @@
 //  3. A watcher says nothing: one that does is dropped. One that does not read is dropped when kWatchBehindMax wait for
 //     it, or when it took nothing for kWatchStalled.
 //  4. Who has nothing new to hear hears a beat each kWatchBeat.
-//  5. A watcher of release 0.1.0 drops members that do not refresh their digests. While there is one, the mesh does so.
 //
 // What a stream did not take comes back (taken), and goes first the next time.
 
@@ -83,8 +82,6 @@ public:
     void refuse(const base::EndpointId& peer, const wire::OpenStream& asked, WatchRefusal refusal, Effects& out);
 
     // Rule 5.
-    void on_session_began(const Peer& peer);
-    void on_session_ended(const base::EndpointId& peer) { old_peers_.erase(peer); }
     [[nodiscard]] directory::Observers observers() const;
 
     // What changed; said at the next pump().
@@ -120,7 +117,6 @@ private:
         std::deque<Word> words;
         std::size_t words_bytes = 0;
         base::Bytes rest;      // What the stream did not take.
-        bool is_old = false;   // Rule 5.
         bool said = false;     // on_taken() is to come.
         bool dropped = false;  // Rule 3, at the next pump().
         base::TimePoint said_at;
@@ -142,7 +138,6 @@ private:
     const directory::Directory& directory_;
     const MeshAdmission& admission_;
     Watchers watchers_;
-    std::set<base::EndpointId> old_peers_;  // Visitors of release 0.1.0 that have a session.
     std::uint64_t next_ = 1;
     WatchServerCounters counters_;
 };

@@ -1,24 +1,15 @@
 #pragma once
 
-// The failure detector of the links to active neighbours.
+// Probes the links to this node's neighbours, and reports those that stop answering. This is SWIM's direct probe, on
+// connections that exist anyway. docs/failure-detection.md has the time to a verdict.
 //
-// Rules, with their reasons:
-//  1. All links share one tick (default 1 s), so that a node wakes once for all of them.
-//  2. At a tick, a link not heard from for half a period is probed. A peer's probe proves life as well as an answer, so
-//     one probe per link and period suffices for both ends, whichever end's tick comes first.
-//  3. A probed link not heard from within `verdict` of the probe is Silent. The transport repeats the probe by itself
-//     (RFC 9002, section 6.2), so 1 s covers several attempts even when packets are lost. A silent peer is thus
-//     noticed 1.5 to 2.5 s after its last packet.
-//  4. A hint that the peer is unreachable (ICMP) probes at once with the short verdict: a dead process on a live host
-//     is noticed in a fraction of a second. The hint alone decides nothing, since it can be forged.
-//  5. A verdict that comes later than `stall_max` after it was due says that this process did not run, not that the
-//     peers were silent: their answers may wait unread. All open probes start again.
-//  6. A tick that comes more than `lag_max` after it was due says that this process is *late*: it is short of CPU time,
-//     and so may its peers be. It counts as late for four times that delay, within `late_min` and `late_max`. Other
-//     timers tell the same. Meanwhile probes start again instead of ending in Silent, unless the peer has been silent
-//     for `silence_max` more than usual, for four times the delay, and for 16 times the delay or 24 s (Dadgar,
-//     Phillips, Currey: "Lifeguard", 2018, section IV-A).
-//  7. Silent is said once per silence; when such a link is heard again, Recovered is said once.
+// Rules
+//  1. All links share one tick, so that a node wakes once for all of them. At a tick, each link that was quiet for half
+//     a period is probed. A peer's probe proves life as well as an answer does, so one of the two ends suffices.
+//  2. A link that stays quiet for the probe's timeout (base/timeout.hpp) is Silent. QUIC repeats a lost probe by itself
+//     (RFC 9002, section 6.2). If the link is heard again, it is Recovered. Each is reported once.
+//  3. An ICMP error for the peer starts a probe with a short timeout, so a dead process on a live host is noticed in a
+//     fraction of a second. The error alone decides nothing, because it can be forged.
 //
 // What was heard is pulled: before on_deadline, the owner reports for each link when a packet last came, so that the
 // arrival of a packet costs nothing here.
@@ -31,7 +22,7 @@
 
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 
 namespace grapevine::paths {
 
@@ -41,14 +32,8 @@ struct LinkMonitorConfig {
     base::Duration period = std::chrono::seconds(1);
     base::Duration verdict = std::chrono::seconds(1);
     base::Duration verdict_short = std::chrono::milliseconds(300);
-    base::Duration stall_max = std::chrono::milliseconds(500);
-    // Our own choice: with less delay on both sides, an answer still comes within the verdict.
-    base::Duration lag_max = std::chrono::milliseconds(200);
-    base::Duration late_min = std::chrono::milliseconds(3500);  // Three more ticks: one may be on time by chance.
-    base::Duration late_max = std::chrono::seconds(5);
-    base::Duration silence_max = std::chrono::milliseconds(8500);  // After the probe was due.
     std::size_t links_max = 256;
-    // The smoothed round trip of a link; may be empty. The verdict of rule 3 is at least kVerdictRoundTrips of them,
+    // The smoothed round trip of a link; may be empty. The timeout of a probe is at least kVerdictRoundTrips of them,
     // and at most `verdict_max`: on a slow link, a probe waits behind other packets.
     std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
     base::Duration verdict_max = std::chrono::seconds(3);
@@ -65,6 +50,7 @@ struct Silent {
     base::EndpointId peer;
     base::Duration silence{};
     SilenceCause cause = SilenceCause::silent;
+    bool hears_nobody = false;  // There are other links, and all are quiet: the fault is probably here.
     friend bool operator==(const Silent&, const Silent&) = default;
 };
 struct Recovered {
@@ -81,8 +67,6 @@ struct LinkCounters {
     std::uint64_t silent = 0;
     std::uint64_t recovered = 0;
     std::uint64_t hints = 0;
-    std::uint64_t stalls = 0;
-    std::uint64_t late_ticks = 0;
     std::uint64_t refused_full = 0;
     friend bool operator==(const LinkCounters&, const LinkCounters&) = default;
 };
@@ -96,15 +80,11 @@ public:
     void link_down(const base::EndpointId& peer);
     // A packet from the peer came at `at`. Older reports than the last are ignored.
     void heard(const base::EndpointId& peer, base::TimePoint at);
-    void unreachable(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
+    void unreachable(const base::EndpointId& peer, base::Now now, LinkEffects& out);
 
-    void on_timer_lag(base::Duration lag, base::TimePoint now);
-    void on_deadline(base::TimePoint now, LinkEffects& out);
+    void on_deadline(base::Now now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Rule 6: until when this process counts as late, and the delay of the last tick that was.
-    [[nodiscard]] base::TimePoint late_until() const { return late_until_; }
-    [[nodiscard]] base::Duration lag() const { return lag_; }
     [[nodiscard]] std::size_t size() const { return links_.size(); }
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
     // Calls visit(peer) for each link, in order of ids, so that the owner can report what it heard.
@@ -117,18 +97,18 @@ public:
 private:
     struct OpenProbe {
         base::TimePoint sent;
-        base::TimePoint verdict_at;
+        base::Timeout timeout;
         SilenceCause cause = SilenceCause::silent;
     };
-    enum class Standing : std::uint8_t { heard, silent };
     struct Link {
         base::TimePoint heard_at;
         std::optional<OpenProbe> probe;
-        Standing standing = Standing::heard;
+        bool is_silent = false;
         base::TimePoint silent_at;  // heard_at when the link was found silent.
     };
 
-    void settle(const base::EndpointId& peer, Link& link, base::TimePoint now, LinkEffects& out);
+    void settle(const base::EndpointId& peer, Link& link, base::Now now, LinkEffects& out);
+    [[nodiscard]] bool hears_nobody(base::TimePoint since) const;
     void tick(base::TimePoint now, LinkEffects& out);
     void probe(const base::EndpointId& peer, Link& link, base::TimePoint now, base::Duration verdict,
                SilenceCause cause, LinkEffects& out);
@@ -136,8 +116,6 @@ private:
     LinkMonitorConfig config_;
     base::BoundedMap<base::EndpointId, Link> links_;
     base::TimePoint next_tick_;
-    base::TimePoint late_until_ = base::TimePoint::min();
-    base::Duration lag_{};
     LinkCounters counters_;
 };
 

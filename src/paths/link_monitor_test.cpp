@@ -124,34 +124,27 @@ TEST(LinkMonitor, AHintShortensAnOpenVerdict) {
     EXPECT_EQ(m.deadline(at(1350ms)), (LinkEffects{Silent{id(1), 1350ms, SilenceCause::unreachable}}));
 }
 
-TEST(LinkMonitor, WhileItsTicksAreLateAPeerIsSilentOnlyAfterTenSeconds) {
+TEST(LinkMonitor, TheMultiplierStretchesTheTimeoutOfAProbe) {
     Monitor m;
     m.monitor.link_up(id(1), at(0s));
-    for (int second = 1; second <= 9; ++second)
-        EXPECT_EQ(m.deadline(at(1s * second + 300ms)), (LinkEffects{Probe{id(1)}})) << second;
-    EXPECT_EQ(m.monitor.lag(), 300ms);
-    EXPECT_EQ(m.monitor.late_until(), at(12800ms));
-    EXPECT_EQ(m.deadline(at(10300ms)).front(), LinkEffect(Silent{id(1), 10300ms, SilenceCause::silent}));
+    m.deadline(at(1s));
+    LinkEffects out;
+    for (const auto time : {100s, 101s})  // The process was stopped, and the answer may wait unread.
+        m.monitor.on_deadline({at(time), 3}, out);
+    EXPECT_TRUE(out.empty());
+    m.monitor.on_deadline({at(102s), 3}, out);
+    EXPECT_EQ(out.front(), LinkEffect(Silent{id(1), 102s, SilenceCause::silent}));
 }
 
-TEST(LinkMonitor, AProcessWhoseTurnsTakeLongerThanThatExcusesFourOfThem) {
-    Monitor m;
-    m.monitor.link_up(id(1), at(0s));
-    for (int second = 1; second < 24; ++second) {
-        m.monitor.on_timer_lag(6s, at(1s * second));
-        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
+TEST(LinkMonitor, SaysWhenAllLinksAreQuiet) {
+    for (const bool answers : {false, true}) {
+        Monitor m;
+        m.monitor.link_up(id(1), at(0s));
+        m.monitor.link_up(id(2), at(0s));
+        m.deadline(at(1s));
+        if (answers) m.monitor.heard(id(2), at(1s));
+        EXPECT_EQ(m.deadline(at(2002ms)).front(), LinkEffect(Silent{id(1), 2002ms, SilenceCause::silent, !answers}));
     }
-    EXPECT_EQ(m.deadline(at(24s)).front(), LinkEffect(Silent{id(1), 24s, SilenceCause::silent}));
-}
-
-TEST(LinkMonitor, AProcessThatIsASecondLateExcusesSixteen) {
-    Monitor m;
-    m.monitor.link_up(id(1), at(0s));
-    for (int second = 1; second < 16; ++second) {
-        m.monitor.on_timer_lag(1s, at(1s * second));
-        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
-    }
-    EXPECT_EQ(m.deadline(at(16s)).front(), LinkEffect(Silent{id(1), 16s, SilenceCause::silent}));
 }
 
 TEST(LinkMonitor, ASlowLinkGetsSixRoundTrips) {
@@ -161,18 +154,6 @@ TEST(LinkMonitor, ASlowLinkGetsSixRoundTrips) {
     EXPECT_TRUE(m.deadline(at(2s)).empty());
     EXPECT_TRUE(m.deadline(at(3s)).empty());
     EXPECT_EQ(m.deadline(at(3400ms)), (LinkEffects{Silent{id(1), 3400ms, SilenceCause::silent}}));
-}
-
-TEST(LinkMonitor, AStallOfThisProcessIsNotTheirSilence) {
-    Monitor m;
-    m.monitor.link_up(id(1), at(0s));
-    m.deadline(at(1s));
-    EXPECT_EQ(m.deadline(at(100s)), (LinkEffects{Probe{id(1)}}));
-    EXPECT_EQ(m.monitor.counters().stalls, 1U);
-    EXPECT_EQ(m.monitor.next_deadline(), at(101s));
-    for (int second = 101; second < 105; ++second)  // While it counts as late.
-        EXPECT_EQ(m.deadline(at(1s * second)), (LinkEffects{Probe{id(1)}})) << second;
-    EXPECT_EQ(m.deadline(at(105s)).front(), LinkEffect(Silent{id(1), 105s, SilenceCause::silent}));
 }
 
 TEST(LinkMonitor, IsBounded) {

@@ -34,6 +34,7 @@
 
 #include "base/bounded.hpp"
 #include "base/result.hpp"
+#include "base/timeout.hpp"
 #include "quic/address.hpp"
 #include "quic/deadlines.hpp"
 #include "quic/dial.hpp"
@@ -154,7 +155,7 @@ public:
     // Gives the peer the whole window, of which an unproven one has a part.
     void open_window();
     void ping() { ping_wanted_ = is_stirred_ = true; }
-    void probe(base::TimePoint now);
+    void probe(base::Now now);
     // ngtcp2 may have something to send that must not wait.
     void stir() { is_stirred_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
@@ -359,6 +360,7 @@ private:
     Armed ack_due_;
     std::size_t ack_bytes_ = 0;  // Of the packets that wait for it.
     std::optional<Echoes> echoes_;
+    std::uint8_t echo_multiplier_ = 1;
     Armed echo_due_;  // The answer to our question.
     base::TimePoint echo_sent_;
     base::Duration echo_rtt_{};  // QUIC's, when the question was sent.

@@ -10,8 +10,8 @@
 //   peer's PINGs come as they should.
 // - QUIC's round trip is what users see. If that of two echoes in a row differs, the next probes are PINGs, which
 //   measure it.
-// - PINGs cost more than echoes, so load must not cause them. While the endpoint lags, an echo has more time, and its
-//   round trip says nothing.
+// - PINGs cost more than echoes, so load must not cause them. Under load (base/timeout.hpp), an echo has more time, and
+//   its round trip says nothing.
 
 #include "quic/connection.hpp"
 
@@ -28,8 +28,9 @@ Echoes* Connection::echoes() {
     return echoes_ ? &*echoes_ : nullptr;
 }
 
-void Connection::probe(base::TimePoint now) {
-    if (echo_due_ && shared_.lag > base::Duration{}) return;  // Its answer, or the PING in its place, is still to come.
+void Connection::probe(base::Now now) {
+    echo_multiplier_ = static_cast<std::uint8_t>(now.multiplier);
+    if (echo_due_ && echo_multiplier_ > 1) return;  // Its answer, or the PING in its place, is still to come.
     const bool measures = measuring_pings_ > 0;
     if (measures) --measuring_pings_;
     const bool is_calm = !waiting_since_ && !echo_due_ && !measures && now - last_received_ < idle_timeout() * 3 / 10;
@@ -60,7 +61,7 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     if (heard == Echoes::Heard::answer) {
         echo_due_.reset();
         const auto off = std::chrono::abs(now - echo_sent_ - echo_rtt_) / std::max(kRttNoise, echo_rtt_ / 8);
-        const bool is_off = off > 0 && shared_.lag == base::Duration{};
+        const bool is_off = off > 0 && echo_multiplier_ == 1;
         if (std::exchange(was_echo_off_, is_off) && is_off)
             measuring_pings_ = static_cast<std::uint8_t>(std::min(off, kMeasuringPingsMax));
     }
@@ -85,7 +86,7 @@ void Connection::write_echoes(PacketBatch& batch, base::TimePoint now) {
     ngtcp2_conn_get_conn_info(conn_, &info);
     echo_sent_ = now;
     echo_rtt_ = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
-    if (echoes_->are_known()) echo_due_ = now + probe_timeout() + 4 * shared_.lag;
+    if (echoes_->are_known()) echo_due_ = now + probe_timeout() * echo_multiplier_;
 }
 
 bool Connection::misses_echo(base::TimePoint now) {

@@ -108,12 +108,8 @@ void Endpoint::ping(ConnectionRef connection) {
     if (Connection* found = impl_->touch(connection)) found->ping();
 }
 
-void Endpoint::probe(ConnectionRef connection, base::TimePoint now) {
+void Endpoint::probe(ConnectionRef connection, base::Now now) {
     impl_->probe(connection, now);
-}
-
-void Endpoint::set_lag(base::Duration lag) {
-    impl_->shared().lag = lag;
 }
 
 void Endpoint::close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now) {

@@ -22,6 +22,7 @@
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
 #include "base/rng.hpp"
+#include "base/timeout.hpp"
 #include "quic/quic_types.hpp"
 #include "telemetry/ledger.hpp"
 
@@ -103,9 +104,7 @@ public:
     void ping(ConnectionRef connection);
     // The same for whoever asks again and again, as the failure detector does: most are echoes, which cost less
     // (connection_probes.cpp). They are repeated if they are lost, as a PING is.
-    void probe(ConnectionRef connection, base::TimePoint now);
-    // How late the owner's timers run. Echoes wait as long, here and maybe at the peer, and that is not the network.
-    void set_lag(base::Duration lag);
+    void probe(ConnectionRef connection, base::Now now);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is
     // acknowledged first. Stream data that the peer has not acknowledged may be lost: wait for StreamClosed.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);

@@ -63,8 +63,8 @@ Connection* Endpoint::Impl::touch(ConnectionRef ref) {
     return connection;
 }
 
-void Endpoint::Impl::probe(ConnectionRef ref, base::TimePoint now) {
-    if (Connection* connection = visit(ref)) connection->probe(clamp(now));
+void Endpoint::Impl::probe(ConnectionRef ref, base::Now now) {
+    if (Connection* connection = visit(ref)) connection->probe({clamp(now), now.multiplier});
 }
 
 Connection* Endpoint::Impl::visit(ConnectionRef ref) {

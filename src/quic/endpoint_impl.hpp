@@ -51,7 +51,7 @@ public:
     [[nodiscard]] Connection* touch(ConnectionRef ref);
     // The same for inputs by which it stirs itself if it must.
     [[nodiscard]] Connection* visit(ConnectionRef ref);
-    void probe(ConnectionRef ref, base::TimePoint now);
+    void probe(ConnectionRef ref, base::Now now);
     [[nodiscard]] const Connection* find(ConnectionRef ref) const;
     [[nodiscard]] std::vector<ConnectionRef> connections() const;
     [[nodiscard]] Shared& shared() { return shared_; }

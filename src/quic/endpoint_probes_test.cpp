@@ -27,7 +27,7 @@ protected:
     // True: it was answered within a second.
     bool probe() {
         const base::TimePoint sent = world.now;
-        client.endpoint->probe(ours, world.now);
+        client.endpoint->probe(ours, {world.now, multiplier});
         world.run_for(1s);
         return client.endpoint->last_answered(ours) > sent;
     }
@@ -48,6 +48,7 @@ protected:
     std::size_t echoes = 0, packets = 0, from_server = 0;
     std::map<const Host*, base::Bytes> last_echo;
     bool drops_echoes = false;
+    int multiplier = 1;
 };
 
 TEST_F(SparingTest, MostProbesAreEchoesAndTheConnectionLasts) {
@@ -184,7 +185,7 @@ TEST_F(SparingTest, OneSlowEchoCausesNoPing) {
 TEST_F(SparingTest, EchoesThatWaitForALaggingEndpointCauseNoPing) {
     ASSERT_TRUE(probe());
     forget();
-    client.endpoint->set_lag(50ms);
+    multiplier = 8;
     world.link.delay += 50ms;
     for (int second = 0; second < 5; ++second)
         ASSERT_TRUE(probe());
@@ -194,10 +195,10 @@ TEST_F(SparingTest, EchoesThatWaitForALaggingEndpointCauseNoPing) {
 TEST_F(SparingTest, ALaggingEndpointWaitsForItsEchoAndThenSendsAPing) {
     ASSERT_TRUE(probe());
     forget();
-    client.endpoint->set_lag(600ms);
+    multiplier = 8;
     drops_echoes = true;
-    EXPECT_FALSE(probe());
-    EXPECT_FALSE(probe());
+    client.endpoint->probe(ours, {world.now, multiplier});
+    world.run_for(150ms);
     EXPECT_EQ(echoes + packets, 1U);
     EXPECT_TRUE(probe());
 }

@@ -44,7 +44,6 @@ struct Shared {
     Counters counters;
     DialBudget dial_budget;
     std::size_t peer_heap_bytes = 0;  // See PeerHeap.
-    base::Duration lag{};             // See Endpoint::set_lag().
     base::Duration recent_rtt{};      // Of all connections. It follows a shorter sample at once, a longer one halfway.
     telemetry::Ledger& ledger;
     std::vector<base::SocketAddr> own_addresses;       // Named to iroh endpoints, for NAT traversal.

@@ -212,7 +212,7 @@ void GossipLinks::abandon(const base::EndpointId& peer, node::Abandonment why, b
     forget(peer);
 }
 
-void GossipLinks::probe(const base::EndpointId& peer, base::TimePoint now) {
+void GossipLinks::probe(const base::EndpointId& peer, base::Now now) {
     if (const auto connection = current(peer)) endpoint_.probe(*connection, now);
 }
 

@@ -115,7 +115,7 @@ public:
     void review(const base::EndpointId& peer);
 
     // Sends a packet that the peer must acknowledge.
-    void probe(const base::EndpointId& peer, base::TimePoint now);
+    void probe(const base::EndpointId& peer, base::Now now);
 
     void on_connected(const quic::Connected& event, base::TimePoint now, LinkEffects& out);
     void on_stream_opened(const quic::StreamOpened& event, base::TimePoint now);

@@ -118,7 +118,7 @@ TEST_F(Hostile, AStreamThatNeverEndsIsReset) {
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
     send(connection, kBidi, base::Bytes{0x12}, false);  // The tag of an echo, then nothing.
     run_for(kMeshStreamMax + 1s);
-    EXPECT_EQ(figure("mesh.stream_timeouts"), 1U);
+    EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
     expect_still_serving();
 }
 
@@ -136,7 +136,7 @@ TEST_F(Hostile, AnExchangeMayTakeManySlowTurnsButNotForEver) {
         ASSERT_EQ(figure("sync.open"), 1U);
     }
     run_for(kMeshStreamMax / 2 + 1s);
-    EXPECT_EQ(figure("mesh.stream_timeouts"), 1U);
+    EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
     EXPECT_EQ(figure("sync.open"), 0U);
 }
 

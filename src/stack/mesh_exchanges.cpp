@@ -41,7 +41,6 @@ node::Peer MeshSessions::peer_of(quic::ConnectionRef connection, const Session& 
     node::Peer peer;
     peer.id = session.peer;
     peer.standing = session.standing;
-    peer.release = session.release;
     if (const auto stats = endpoint_.stats(connection)) {
         peer.remote = stats->remote;
         peer.rtt = stats->smoothed_rtt;
@@ -82,7 +81,6 @@ void MeshSessions::open(quic::ConnectionRef connection, Session& session, Reques
     node::BeginExchange& begin = request.begin;
     if (begin.members_only && session.standing != node::Standing::member)
         return fail(request, "the peer is of another mesh", out);
-    if (begin.since_0_2 && !session.release.is_told()) return fail(request, "the peer is of release 0.1.0", out);
     const auto stream = endpoint_.open_stream(connection, quic::Direction::bidirectional);
     if (!stream) return fail(request, stream.error().message, out);
     Exchange& exchange = add_exchange(session, *stream);

@@ -164,7 +164,6 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     session.standing = standing;
     ++(standing == Standing::member ? counters_.members_greeted : counters_.visitors_greeted);
     session.incarnation = hello.incarnation;
-    session.release = hello.release;
     session.greeted = true;
     if (session.origin == quic::Origin::incoming) {
         endpoint_.prove(connection, quic::Proof::protocol);

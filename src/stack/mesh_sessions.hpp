@@ -131,7 +131,6 @@ private:
         bool greeted = false;  // Both hellos were said.
         Standing standing = Standing::visitor;
         std::uint64_t incarnation = 0;
-        wire::Release release{};
         bool wanted = false;       // By us, for deliveries.
         bool told_up = false;      // By SessionUp.
         bool refused = false;      // By the peer, or the peer by us.

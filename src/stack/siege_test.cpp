@@ -254,6 +254,7 @@ TEST_F(Outsider, WhoOnlyConnectsDoesNotTakeTheMembersPlaces) {
     EXPECT_EQ(figure("mesh.pings_answered"), 1U);
     run_for(base::strangers::kProofWithin + 1s);
     EXPECT_EQ(ledger_[telemetry::Kind::gossip_link].alive(), 0U);
+    run_for(kMeshIdle);  // The insider has left a stream open.
     EXPECT_LE(ledger_[telemetry::Kind::connection].alive(), 1U);
 }
 

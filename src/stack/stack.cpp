@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/slowness.hpp"
 #include "stack/stack_impl.hpp"
 #include "wire/address_offer.hpp"
 #include "wire/path_probe.hpp"
@@ -73,10 +72,6 @@ void Stack::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) 
     impl_->report_heard();  // Else the answer to the last probe would count for the one that the hint asks for.
     for (const auto& peer : impl_->links_.peers_at(remote))
         impl_->drive(now, [&](node::Effects& out) { impl_->node_.on_unreachable(peer, now, out); });
-}
-
-void Stack::on_timer_lag(base::Duration lag, base::TimePoint now) {
-    if (lag > base::Slowness::kLagUsual) impl_->node_.on_timer_lag(lag, now);
 }
 
 void Stack::on_deadline(base::TimePoint now) {

@@ -72,8 +72,6 @@ public:
     [[nodiscard]] bool take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint now,
                                  const std::function<void(const quic::Transmit&)>& sink);
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
-    // The timer for next_deadline() ran so much too late; to be said before on_deadline().
-    void on_timer_lag(base::Duration lag, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
-#include "base/slowness.hpp"
 #include "paths/relay_addrs.hpp"
 
 namespace grapevine::stack {
@@ -29,14 +28,6 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
     return quic;
-}
-
-// An echo gets four times as long. The PING that follows a lost one must be in time for the shortest verdict, or leave
-// while the node still accuses nobody.
-base::Duration lag_to_excuse(const node::Node& node, base::TimePoint now) {
-    using namespace std::chrono_literals;
-    if (const auto lateness = node.lateness(now + 3s)) return std::min<base::Duration>(*lateness, 600ms);
-    return std::min<base::Duration>(node.slowness(now) / base::Slowness::kHops, 25ms);
 }
 
 node::LinkEnd link_end(const quic::CloseReason& reason) {
@@ -157,7 +148,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                            if (sessions_ && e.why == node::Abandonment::gone)
                                sessions_->give_up(e.peer, now_, sessions);
                        },
-                       [&](node::ProbePeer& e) { links_.probe(e.peer, now_); },
+                       [&](node::ProbePeer& e) { links_.probe(e.peer, node_.at(now_)); },
                        [&](node::ProbeSession& e) { probe_session(e); },
                        [&](node::CloseSessions& e) {
                            sessions_->close_sessions(e.peer, now_, sessions);
@@ -358,7 +349,7 @@ void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::Endpoint
                             base::TimePoint now) {
     connection_spans_.dialled(connection, peer, alpn);
     const base::Duration wait = node_.is_member(peer) ? introduce_after(peer) : kLookAgainAfter;
-    unanswered_.try_emplace(peer, Dial{now + wait, 2 * wait});
+    unanswered_.try_emplace(peer, Dial{{now, wait}, 2 * wait});
     peer_history_.dialled(connection, peer, alpn, node_.candidates(peer, now), now);
 }
 
@@ -437,7 +428,6 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     endpoint_.on_deadline(now);
     pump(now);
     if (const auto due = node_.next_deadline(); due && *due <= now) {
-        endpoint_.set_lag(lag_to_excuse(node_, now));
         report_heard();
         run();
         node_.on_deadline(now, wants_.node);
@@ -459,7 +449,7 @@ std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
     deadline = base::earliest(deadline, peer_paths_.next_deadline());
     deadline = base::earliest(deadline, guessing_.next_deadline());
     for (const auto& [peer, dial] : unanswered_)
-        deadline = base::earliest(deadline, dial.help_at);
+        deadline = base::earliest(deadline, dial.timeout.due());
     deadline = base::earliest(deadline, links_.next_deadline());
     if (sessions_) deadline = base::earliest(deadline, sessions_->next_deadline());
     deadline = base::earliest(deadline, byte_streams_.next_deadline());

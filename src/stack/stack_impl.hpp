@@ -124,9 +124,8 @@ public:
     std::vector<paths::SendProbe> probes_;  // Until the next flush.
     std::uint64_t probes_dropped_ = 0;      // Beyond what may wait.
     struct Dial {
-        base::TimePoint help_at;   // When others are asked for help, unless it was answered.
-        base::Duration wait;       // Until they are asked again.
-        bool was_put_off = false;  // Because the mesh is slow.
+        base::Timeout timeout;  // Then others are asked for help.
+        base::Duration wait;    // Until they are asked again.
         bool was_helped = false;
     };
     std::map<base::EndpointId, Dial> unanswered_;

@@ -200,8 +200,7 @@ base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const 
 void Stack::Impl::help_unanswered() {
     for (auto it = unanswered_.begin(); it != unanswered_.end();) {
         auto& [peer, dial] = *it;
-        if (dial.help_at <= now_ && !std::exchange(dial.was_put_off, true)) dial.help_at += node_.slowness(now_);
-        if (dial.help_at > now_) {
+        if (!dial.timeout.expires(node_.at(now_))) {
             ++it;
             continue;
         }
@@ -210,7 +209,7 @@ void Stack::Impl::help_unanswered() {
         if (is_dialled && !std::exchange(dial.was_helped, true)) try_harder(peer);
         if (is_dialled && is_member) node_.introduce_to(peer, now_, wants_.node);
         if (is_dialled && !is_member && node_.look_again(peer, now_, wants_.node)) {
-            dial = {now_ + dial.wait, 2 * dial.wait, false, true};
+            dial = {{now_, dial.wait}, 2 * dial.wait, true};
             ++it;
         } else {
             it = unanswered_.erase(it);
@@ -221,7 +220,6 @@ void Stack::Impl::help_unanswered() {
 // A knock tells whether small datagrams get through. The peer may wait at one of this node's relays, though it
 // names others or none. A seed that names none may serve one at its address.
 void Stack::Impl::try_harder(const base::EndpointId& peer) {
-    if (node_.lateness(now_)) return;                // Then all dials are slow.
     peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.
     std::vector<base::SocketAddr> known = node_.candidates(peer, now_);
     const bool has_relay = std::ranges::any_of(known, paths::is_relayed);

@@ -209,7 +209,7 @@ TEST_F(MeshWatch, TheNewerWatchOfAPeerCountsAndNamesThatAreNotServed) {
     EXPECT_EQ(cluster_.figure(at, "watchers.refused.not_admitted"), 1U) << "meshes are told to members";
     const std::string directory = wire::watch_target({watched, wire::WatchSubject::directory});
     EXPECT_EQ(refused(at, directory), delivery::Ending::acknowledged);
-    EXPECT_EQ(cluster_.figure(at, "watchers.refused.second"), 1U);
+    EXPECT_EQ(cluster_.figure(at, "watchers.replaced"), 1U);
     for (int i = 0; i < 64 && cluster_.figure(at, "rates.refused.watch") == 0; ++i)
         (void)refused(at, directory);
     EXPECT_GT(cluster_.figure(at, "rates.refused.watch"), 0U);

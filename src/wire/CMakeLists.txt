@@ -1,4 +1,3 @@
 grapevine_layer(wire DEPENDS base LABELS golden)
-grapevine_prefer_small(grapevine_wire digest.cpp glance.cpp gossip.cpp names.cpp postcard.cpp)
 # These codecs call their tags, rules and checks as their siblings do, so they are compiled alone.
 set_source_files_properties(mesh.cpp publication.cpp summary.cpp watch.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -49,12 +49,12 @@ base::Bytes read_ticket_field(Reader& in) {
 }
 
 void write_upkeep(TrailingFields& fields, Upkeep upkeep) {
-    if (upkeep == Upkeep::mutual_refresh) return fields.absent();
+    if (upkeep == Upkeep::refresh) return fields.absent();
     fields.present().u8(static_cast<std::uint8_t>(upkeep));
 }
 
 Upkeep read_upkeep(Reader& in) {
-    if (!in.has_trailing("upkeep")) return Upkeep::mutual_refresh;
+    if (!in.has_trailing("upkeep")) return Upkeep::refresh;
     return static_cast<Upkeep>(std::min(in.u8("upkeep"), static_cast<std::uint8_t>(Upkeep::by_links)));
 }
 
@@ -213,13 +213,6 @@ Statement sign(const base::SecretKey& key, Claim claim) {
         claim);
     const std::uint8_t kind = std::holds_alternative<Digest>(claim) ? kDigestKind : kAccusationKind;
     return Statement{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
-}
-
-base::Bytes without_signature(const base::EndpointId& accuser, Accusation accusation) {
-    Writer body(kTypicalBody);
-    normalize(accusation);
-    write(body, accusation);
-    return write_envelope(kAccusationKind, accuser, body.take(), {});
 }
 
 std::string_view name(StatementFault fault) {

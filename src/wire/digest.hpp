@@ -62,9 +62,8 @@ enum class Presence : std::uint8_t { present = 0, leaving = 1 };
 // How others know that the author is still there (directory/overlay.hpp). What a later release adds reads as
 // `by_links`.
 enum class Upkeep : std::uint8_t {
-    mutual_refresh = 0,  // It repeats its digest, and needs everybody else to do so. Release 0.1.0 has no other way.
-    refresh = 1,         // It repeats its digest.
-    by_links = 2,        // It speaks only of changes. Its neighbours name it for as long as they hear it.
+    refresh = 0,   // It repeats its digest.
+    by_links = 1,  // It sends a digest only after a change. Its neighbours name it for as long as they hear it.
 };
 
 struct Load {
@@ -90,7 +89,7 @@ struct Digest {
     base::TraceContext context{};
     base::Bytes ticket{};  // Unexamined, at most kAdmissionTicketMax; empty: none.
     Release release{};     // That the author runs.
-    Upkeep upkeep = Upkeep::mutual_refresh;
+    Upkeep upkeep = Upkeep::refresh;
     bool is_observed = false;  // Somebody follows the mesh through this node, and wants to see its members' loads.
     friend bool operator==(const Digest&, const Digest&) = default;
 };
@@ -124,9 +123,6 @@ struct Statement {
 // Signs a claim. Names must be valid (our own bug otherwise). A digest's addresses are sorted, and lists over their
 // limit are cut, in the envelope and in the claim returned.
 Statement sign(const base::SecretKey& key, Claim claim);
-// The same envelope with zeros for a signature: its receiver knows by the connection who says it, and cannot pass it
-// on.
-base::Bytes without_signature(const base::EndpointId& accuser, Accusation accusation);
 
 enum class StatementFault : std::uint8_t {
     malformed,

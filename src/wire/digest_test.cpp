@@ -300,7 +300,7 @@ TEST(Digest, UpkeepAndObserversFollowTheRelease) {
     digest.is_observed = true;
     const Statement statement = sign(key_of(1), digest);
     base::Bytes body = body_of(statement);
-    EXPECT_EQ(base::Bytes(body.begin() + static_cast<std::ptrdiff_t>(old.size()), body.end()), hex("000000010201"));
+    EXPECT_EQ(base::Bytes(body.begin() + static_cast<std::ptrdiff_t>(old.size()), body.end()), hex("000000010101"));
     EXPECT_EQ(open_statement(statement.envelope).value(), statement);
     body[body.size() - 2] = 9;  // Of a later release.
     EXPECT_EQ(std::get<Digest>(open_statement(envelope(1, body)).value().claim).upkeep, Upkeep::by_links);

@@ -117,6 +117,21 @@ void write(Writer& out, const Located& located) {
     out.varint(located.other_port);
 }
 
+void write(Writer& out, const std::vector<KnownEntry>& entries) {
+    out.varint(entries.size());
+    for (const auto& entry : entries) {
+        out.raw(entry.id.view());
+        out.varint(entry.sequence.value);
+    }
+}
+
+std::size_t size_of(const std::vector<KnownEntry>& entries) {
+    std::size_t size = varint_size(entries.size());
+    for (const auto& entry : entries)
+        size += base::kIdBytes + varint_size(entry.sequence.value);
+    return size;
+}
+
 void write(Writer& out, const SyncRange& range) {
     out.raw(range.from.view());
     if (const auto* summary = std::get_if<Fingerprint>(&range.content)) {
@@ -124,11 +139,7 @@ void write(Writer& out, const SyncRange& range) {
         out.raw(summary->bytes);
     } else if (const auto* entries = std::get_if<std::vector<KnownEntry>>(&range.content)) {
         out.u8(kEntries);
-        out.varint(entries->size());
-        for (const auto& entry : *entries) {
-            out.raw(entry.id.view());
-            out.varint(entry.sequence.value);
-        }
+        write(out, *entries);
     } else {
         out.u8(kNothing);
     }
@@ -144,6 +155,7 @@ void write(Writer& out, const SyncTurn& turn) {
     out.varint(turn.statements.size());
     for (const auto& statement : turn.statements)
         out.bytes(statement);
+    write(out, turn.tombstones);
     write_context(out, turn.context);
 }
 
@@ -290,6 +302,9 @@ SyncTurn read_sync(Reader& in) {
         const base::ByteView bytes = in.bytes("statement", kStatementMax);
         turn.statements.emplace_back(bytes.begin(), bytes.end());
     }
+    const std::size_t tombstones = in.count("tombstones", kSyncItemsMax);
+    for (std::size_t i = 0; i < tombstones && in.ok(); ++i)
+        turn.tombstones.push_back({in.id<base::EndpointId>("tombstone"), Sequence{in.u64("sequence")}});
     turn.context = read_context(in);
     return turn;
 }
@@ -322,12 +337,9 @@ std::size_t payload_size(const SyncTurn& turn) {
     for (const auto& range : turn.ranges) {
         size += base::kIdBytes + 1;
         if (std::holds_alternative<Fingerprint>(range.content)) size += std::tuple_size_v<decltype(Fingerprint::bytes)>;
-        if (const auto* entries = std::get_if<std::vector<KnownEntry>>(&range.content)) {
-            size += varint_size(entries->size());
-            for (const auto& entry : *entries)
-                size += base::kIdBytes + varint_size(entry.sequence.value);
-        }
+        if (const auto* entries = std::get_if<std::vector<KnownEntry>>(&range.content)) size += size_of(*entries);
     }
+    size += size_of(turn.tombstones);
     for (const auto& statement : turn.statements)
         size += varint_size(statement.size()) + statement.size();
     return size + (carried(turn.context).is_valid() ? kContextBytes : 0);

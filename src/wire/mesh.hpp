@@ -9,7 +9,7 @@
 //
 // Payloads: Hello: version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release ·
 // Refused: code u8, text · Ping: nonce u64, context · Pong: nonce u64, context, times · Echo: bytes · SyncTurn: list of
-// ranges, list of wanted ids, list of statements, context · Resolve and Resolved: resolve.hpp · Revocations: bytes ·
+// ranges, list of wanted ids, list of statements, list of tombstones (id, sequence), context · Resolve and Resolved: resolve.hpp · Revocations: bytes ·
 // ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port · PunchMe and Introduce: id, list of such
 // addresses, in a PunchMe the ports u8 if they are told · Locate: id · Located: `00`, or `01` and such an address; port
 // u16. A range is its `from` and its content: `00`, or `01` and 16 bytes, or `02` and a list of {id, sequence u64}.
@@ -104,12 +104,12 @@ struct SyncRange {
     friend bool operator==(const SyncRange&, const SyncRange&) = default;
 };
 // One turn of the exchange: what remains open, what the peer lacks (statements), what the peer should send (wanted).
-// A turn with no ranges and no wanted ends the exchange. An accusation of the sender's own in phase `suspected` answers
-// a wanted id: "I have buried it" (directory/directory.hpp, rule 22).
+// A turn with no ranges and no wanted ends the exchange.
 struct SyncTurn {  // Tag 0x20.
     std::vector<SyncRange> ranges;
     std::vector<base::EndpointId> wanted;  // At most kSyncItemsMax.
     std::vector<base::Bytes> statements;   // Envelopes, at most kSyncStatementsMax.
+    std::vector<KnownEntry> tombstones{};  // Of wanted members that the sender has removed. At most kSyncItemsMax.
     base::TraceContext context{};
     friend bool operator==(const SyncTurn&, const SyncTurn&) = default;
 };

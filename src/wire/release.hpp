@@ -17,7 +17,7 @@
 namespace grapevine::wire {
 
 struct Release {
-    std::array<std::uint32_t, 3> numbers{};  // As in "0.2.0". All zero: not told, as by release 0.1.0.
+    std::array<std::uint32_t, 3> numbers{};  // As in "0.2.0". All zero: not told.
 
     [[nodiscard]] bool is_told() const { return *this != Release{}; }
     [[nodiscard]] std::string text() const;  // "0.2.0"; empty when not told.

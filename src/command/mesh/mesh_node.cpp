@@ -33,9 +33,7 @@ std::optional<base::EndpointId> id_member(const object& answer, std::string_view
 
 std::vector<wire::SignedRevocations> lists_in(const object& answer) {
     std::vector<wire::SignedRevocations> lists;
-    // 0.1.0 knows one list.
-    for (const std::string& text :
-         answer.contains("lists") ? texts_in(answer, "lists") : std::vector{text_in(answer, "revocations")})
+    for (const std::string& text : texts_in(answer, "lists"))
         if (auto list = wire::parse_revocations_text(text)) lists.push_back(std::move(*list));
     return lists;
 }

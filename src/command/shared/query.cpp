@@ -45,7 +45,7 @@ base::Result<std::vector<io::NodeRecord>> running_nodes() {
     return io::NodeRegistry(*dir).list();
 }
 
-// Whether it can do something for others: it answers, and is not critically ill. 0.1.0 does not know the question.
+// Whether it can do something for others: it answers, and is not critically ill.
 bool is_fit(io::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
     const auto answer = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
@@ -214,8 +214,7 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
 
 base::Error refused_by(const boost::json::object& status, base::Error error) {
     const std::string own = cli::version_number();
-    std::string version = text_in(status, "version");
-    if (version.empty()) version = "0.1.0";  // Which does not tell.
+    const std::string version = text_in(status, "version");
     const auto begin = error.message.find('\'');
     const auto end = error.message.find('\'', begin + 1);
     if (version == own || end == std::string::npos) return error;

@@ -22,7 +22,7 @@ struct NodeRecord {
     std::int64_t pid = 0;
     std::uint64_t started_unix_ms = 0;
     std::string data_dir;
-    std::string version{};  // Of the program, "0.2.0"; empty: 0.1.0, which did not tell.
+    std::string version{};  // Of the program, "0.2.0".
     friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 
     static constexpr std::string_view kSubject = "node record";

@@ -28,7 +28,6 @@
 #include "io/loop/loop_descriptor.hpp"
 #include "io/loop/page_memory.hpp"
 #include "io/loop/timer_table.hpp"
-#include "io/loop/trim.hpp"
 #include "io/telemetry/process_ledger.hpp"
 
 namespace grapevine::io {
@@ -122,7 +121,6 @@ private:
 
 Runtime::Impl::Impl() : timer_fd_(::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) {
     GRAPEVINE_ASSERT(timer_fd_.valid(), "a process can have one timer");
-    static_cast<void>(keep_free_heap());
     timer_.emplace(context_.get_executor(), timer_fd_.get());
     library_fds_.adopt();
     wait_timer();

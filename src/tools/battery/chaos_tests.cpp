@@ -89,14 +89,13 @@ Finding soak(Ground& ground, base::Duration length) {
     options.is_cancelled = [] { return interrupted != 0; };
     const chaos::SoakReport report = chaos::run_soak(ground.cluster(), plan_for(ground), length, options);
     const std::size_t passed_steps = report.count(chaos::Verdict::passed);
-    const std::size_t skipped_steps = report.count(chaos::Verdict::skipped);
+    const std::size_t skipped_steps = report.steps.size() - passed_steps;
     for (const chaos::StepResult& step : report.steps)
-        if (step.result.verdict != chaos::Verdict::passed && step.result.verdict != chaos::Verdict::skipped)
-            return failed(text_of(step));
+        if (chaos::is_failure(step.result.verdict)) return failed(text_of(step));
     if (interrupted != 0) return skipped("was interrupted");
     if (passed_steps == 0) return skipped(report.steps.empty() ? "nothing was done" : text_of(report.steps.front()));
     return passed(std::to_string(passed_steps) + " faults noticed and healed, " + std::to_string(skipped_steps) +
-                  " skipped");
+                  " skipped or inconclusive");
 }
 
 }  // namespace

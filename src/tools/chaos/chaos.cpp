@@ -29,7 +29,7 @@ using namespace std::chrono_literals;
 using boost::json::object;
 
 constexpr const char* kCodes =
-    "0 passed, 1 not, 2 usage, 3 skipped or interrupted, 4 no nodes or grapevine up, 5 denied";
+    "0 passed, 1 not, 2 usage, 3 skipped, inconclusive or interrupted, 4 no nodes or grapevine up, 5 denied";
 constexpr std::size_t kWordsMax = 80;  // Of one fault.
 
 std::string limit_text(const chaos::Limit& limit) {
@@ -100,7 +100,7 @@ std::string time_or_dash(const std::optional<base::Duration>& time) {
 
 Tint tint_of(chaos::Verdict verdict) {
     if (verdict == chaos::Verdict::passed) return Tint::good;
-    return verdict == chaos::Verdict::skipped ? Tint::warn : Tint::bad;
+    return chaos::is_failure(verdict) ? Tint::bad : Tint::warn;
 }
 
 // "passed", and why not.
@@ -128,7 +128,7 @@ std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& resu
 
 int code_of(chaos::Verdict verdict) {
     if (verdict == chaos::Verdict::passed) return cli::exit_code(cli::Exit::done);
-    return cli::exit_code(verdict == chaos::Verdict::skipped ? cli::Exit::not_ready : cli::Exit::failed);
+    return cli::exit_code(chaos::is_failure(verdict) ? cli::Exit::failed : cli::Exit::not_ready);
 }
 
 chaos::TrialOptions trial_options(const cli::Parsed& parsed, EventLines& events) {
@@ -227,8 +227,10 @@ int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const s
     const std::string json = boost::json::serialize(whole) + "\n";
     const base::Status written = parsed.has("--report") ? write_report(parsed.text("--report"), json) : base::Status{};
     const std::size_t passed = report.count(chaos::Verdict::passed), skipped = report.count(chaos::Verdict::skipped);
-    const std::size_t failed = report.steps.size() - passed - skipped;
+    const std::size_t inconclusive = report.count(chaos::Verdict::inconclusive);
+    const std::size_t failed = report.steps.size() - passed - skipped - inconclusive;
     const std::string summary = std::to_string(passed) + " passed, " + std::to_string(failed) + " failed, " +
+                                (inconclusive > 0 ? std::to_string(inconclusive) + " inconclusive, " : "") +
                                 std::to_string(skipped) + " skipped in " + duration_text(report.lasted) +
                                 (report.is_interrupted ? ", interrupted\n" : "\n") + (load ? load_text(*load) : "");
     events.ended(load ? object{{"load", load_value(*load)}} : object{});

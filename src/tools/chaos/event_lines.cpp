@@ -67,9 +67,7 @@ void EventLines::judged(std::span<const chaos::Fault> faults, const chaos::Trial
                           {"verdict", chaos::name(result.verdict)},
                           {"why", cli::json_text(result.why)}});
     ++step_;
-    ++(result.verdict == chaos::Verdict::passed    ? passed_
-       : result.verdict == chaos::Verdict::skipped ? skipped_
-                                                   : failed_);
+    ++(result.verdict == chaos::Verdict::passed ? passed_ : !chaos::is_failure(result.verdict) ? skipped_ : failed_);
 }
 
 void EventLines::ended(object more) {

@@ -17,7 +17,6 @@ struct InProcessPlan {
     // Each node holds the directory of its mesh, so that one mesh takes memory and time by the square of its size.
     static constexpr std::size_t kOneMeshUpTo = 1000;
     static constexpr std::size_t kMeshSizeBeyond = 100;
-    static constexpr std::size_t kHugePagesFrom = 500;  // Nodes. Their boot takes a tenth less CPU time then.
 
     std::size_t nodes = 1;
     std::optional<std::size_t> chosen_meshes{};  // At most `nodes`.

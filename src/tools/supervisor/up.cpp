@@ -16,7 +16,6 @@
 #include "command/shared/programs.hpp"
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"
-#include "io/loop/trim.hpp"
 #include "tools/program.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/console_child.hpp"
@@ -269,8 +268,6 @@ void raise_descriptor_limit() {
 int run_up(const cli::Parsed& parsed) {
     auto options = parse_up_options(parsed);
     if (!options) return cli::fail_with(options.error());
-    if (options->in_process && options->in_process->nodes >= InProcessPlan::kHugePagesFrom)
-        io::restart_with_huge_pages();
     const auto command = find_program(kCommandProgram);
     if (!command) return cli::fail_with(command.error());
     auto directory = RunDir::open(options->data_dir);

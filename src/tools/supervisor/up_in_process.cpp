@@ -11,7 +11,6 @@
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"
 #include "io/control/json.hpp"
-#include "io/loop/trim.hpp"
 #include "io/telemetry/load_sampler.hpp"
 #include "tools/supervisor/console_child.hpp"
 #include "tools/supervisor/in_process_cluster.hpp"
@@ -167,7 +166,6 @@ private:
 
 int run_in_process(const UpOptions& options) {
     if (const auto fits = check_room(*options.in_process, machine_room()); !fits) return cli::fail_with(fits.error());
-    io::grow_heaps_in_large_steps();
     return UpInProcess(options).run();
 }
 

@@ -1,0 +1,56 @@
+#pragma once
+
+// Timeouts that allow for a node that is itself in trouble.
+//
+// A node that is short of CPU time cannot tell a dead peer from an answer that it has not read yet. As in Lifeguard
+// (Dadgar, Phillips, Currey 2018, section IV-A), one multiplier says how much a node doubts itself, and each timeout
+// that would accuse a peer or cause more work is that many times as long. node/local_health.hpp computes it.
+
+#include <algorithm>
+
+#include "base/time.hpp"
+
+namespace grapevine::base {
+
+// The present time, with the multiplier that holds at this time. A plain TimePoint converts to it with multiplier 1.
+struct Now : TimePoint {
+    Now(TimePoint time = {}, int factor = 1) : TimePoint(time), multiplier(factor) {}  // NOLINT(*-explicit-*)
+
+    [[nodiscard]] TimePoint time() const { return *this; }
+    [[nodiscard]] Duration stretch(Duration wait) const { return wait * multiplier; }
+
+    int multiplier;
+};
+
+// Expires after `multiplier` rounds of one period. A round begins when the end of the one before is noticed, so time in
+// which the process did not run uses up one round at most.
+class Timeout {
+public:
+    Timeout() = default;
+    Timeout(TimePoint start, Duration period) : round_began_(start), due_(start + period), period_(period) {}
+
+    // The end of the present round. Call expires() then.
+    [[nodiscard]] TimePoint due() const { return due_; }
+    // If this returns false, due() is later than `now`.
+    [[nodiscard]] bool expires(Now now) {
+        if (now < due_) return false;
+        if (++rounds_ >= now.multiplier) return true;
+        round_began_ = now;
+        due_ = now + period_;
+        return false;
+    }
+    // Makes the rounds at most `period` long. The present one counts from its beginning, or from `from`.
+    void shorten(Duration period) { shorten(period, round_began_); }
+    void shorten(Duration period, TimePoint from) {
+        period_ = std::min(period_, period);
+        due_ = std::min(due_, from + period);
+    }
+
+private:
+    TimePoint round_began_{};
+    TimePoint due_{};
+    Duration period_{};
+    int rounds_ = 0;
+};
+
+}  // namespace grapevine::base
