@@ -66,10 +66,10 @@ private:
     base::TimePoint next_;
 };
 
-console::StaticFiles pages() {
+httpd::StaticFiles pages() {
     const auto directory = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../share/grapevine/console";
-    auto found = console::StaticFiles::load(directory.lexically_normal());
-    return found ? std::move(*found) : console::StaticFiles::absent("the pages were not built");
+    auto found = httpd::StaticFiles::load(directory.lexically_normal());
+    return found ? std::move(*found) : httpd::StaticFiles::absent("the pages were not built");
 }
 
 int run(const Arguments& arguments) {

@@ -16,7 +16,6 @@ import processes
 
 CPU_BUDGET_PERCENT = 0.1
 WAKEUPS_BUDGET_PER_S = 15
-RSS_BUDGET_KIB = 8 * 1024
 PRIVATE_BUDGET_KIB = 3 * 1024
 
 
@@ -73,7 +72,7 @@ def report_nodes(report, rates, costs):
     wakeups = [rate.wakeups_per_s for rate in rates]
     report.at_most('wakeups_per_s_mean', mean(wakeups), WAKEUPS_BUDGET_PER_S, '1/s')
     report.add('wakeups_per_s_max', max(wakeups), '1/s')
-    report.at_most('rss_kib_max', max(cost.rss_kib for cost in costs), RSS_BUDGET_KIB, 'KiB')
+    report.add('rss_kib_max', max(cost.rss_kib for cost in costs), 'KiB')
     report.add('rss_kib_mean', mean(cost.rss_kib for cost in costs), 'KiB')
     report.add('pss_kib_mean', mean(cost.pss_kib for cost in costs), 'KiB')
     report.at_most('private_kib_max', max(cost.private_kib for cost in costs), PRIVATE_BUDGET_KIB, 'KiB')

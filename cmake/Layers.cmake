@@ -2,8 +2,14 @@
 # test links the layer and its declared dependencies only) and the include check of scripts/style_check.py. Both refuse
 # an edge that is not here, so a new edge is a change of this table that somebody reviews.
 # Order matters: a layer comes after all that it may use.
+#
+# Each folder of src/services is a layer of its own, services_NAME, and needs no line here.
+file(GLOB GRAPEVINE_SERVICES RELATIVE "${CMAKE_CURRENT_LIST_DIR}/../src/services" CONFIGURE_DEPENDS
+    "${CMAKE_CURRENT_LIST_DIR}/../src/services/*/CMakeLists.txt")
+list(TRANSFORM GRAPEVINE_SERVICES REPLACE "(.*)/CMakeLists.txt" "services_\\1")
+list(REMOVE_ITEM GRAPEVINE_SERVICES services_common)
 set(GRAPEVINE_LAYERS base telemetry otlp wire membership broadcast directory admission fabric delivery paths relay node
-    quic stack chaos sim io console grapevine node_types command tools)
+    quic transport services_common ${GRAPEVINE_SERVICES} stack chaos sim io cli console grapevine node_types command tools)
 
 set(GRAPEVINE_ALLOWED_base)
 set(GRAPEVINE_ALLOWED_telemetry base)
@@ -17,25 +23,38 @@ set(GRAPEVINE_ALLOWED_fabric base wire telemetry)
 set(GRAPEVINE_ALLOWED_delivery base wire telemetry)
 set(GRAPEVINE_ALLOWED_paths base wire telemetry)
 set(GRAPEVINE_ALLOWED_relay base wire telemetry)
-set(GRAPEVINE_ALLOWED_node base wire telemetry membership broadcast directory admission fabric delivery paths)
+# The kernel: node and transport. They know no service, nor the cores of delivery and lookups.
+set(GRAPEVINE_ALLOWED_node base wire telemetry membership broadcast directory admission paths)
 set(GRAPEVINE_ALLOWED_quic base telemetry)
+set(GRAPEVINE_ALLOWED_transport base wire telemetry membership broadcast directory admission paths node quic)
+# What any service may use. That is no other service, but the interfaces of services/common.
+set(GRAPEVINE_ALLOWED_service base wire telemetry membership broadcast directory admission fabric delivery paths node
+    quic transport services_common)
 set(GRAPEVINE_ALLOWED_stack base wire telemetry membership broadcast directory admission fabric delivery paths node
-    quic)
+    quic
+    transport services)
 set(GRAPEVINE_ALLOWED_chaos base)
+set(GRAPEVINE_ALLOWED_cli base)
 set(GRAPEVINE_ALLOWED_sim base wire telemetry membership broadcast directory admission fabric delivery paths relay
-    node quic stack chaos)
+    node quic stack chaos
+    transport services)
 set(GRAPEVINE_ALLOWED_io base wire telemetry otlp membership broadcast directory admission fabric delivery paths relay
-    node quic stack)
+    node quic stack
+    transport services)
 set(GRAPEVINE_ALLOWED_console base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack io)
+    relay node quic stack io
+    transport services)
 set(GRAPEVINE_ALLOWED_grapevine base wire telemetry otlp membership broadcast directory admission fabric delivery
-    paths relay node quic stack io)
+    paths relay node quic stack io
+    transport services cli)
 set(GRAPEVINE_ALLOWED_node_types grapevine)
 # The program of every host: without chaos, sim and console.
 set(GRAPEVINE_ALLOWED_command base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack io grapevine node_types)
+    relay node quic stack io grapevine node_types
+    transport services cli)
 set(GRAPEVINE_ALLOWED_tools base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack chaos sim io console grapevine node_types command)
+    relay node quic stack chaos sim io console grapevine node_types command
+    transport services cli)
 
 # Libraries from outside that a layer may use, by the names of ThirdParty.cmake.
 set(GRAPEVINE_EXTERNAL_base sodium)
@@ -44,13 +63,18 @@ set(GRAPEVINE_EXTERNAL_chaos json)
 set(GRAPEVINE_EXTERNAL_sim toml)
 set(GRAPEVINE_EXTERNAL_otlp protozero)
 set(GRAPEVINE_EXTERNAL_io asio beast cares gnutls json toml zlib)
-set(GRAPEVINE_EXTERNAL_console asio beast json sqlite zlib)
-set(GRAPEVINE_EXTERNAL_grapevine cli11 json toml)
+set(GRAPEVINE_EXTERNAL_console json sqlite)
+set(GRAPEVINE_EXTERNAL_cli cli11 json toml)
+set(GRAPEVINE_EXTERNAL_grapevine json)
 set(GRAPEVINE_EXTERNAL_command json)
 set(GRAPEVINE_EXTERNAL_tools json)
 
 foreach(layer IN LISTS GRAPEVINE_LAYERS)
     set(GRAPEVINE_DIR_${layer} "src/${layer}")
+endforeach()
+foreach(layer IN ITEMS services_common ${GRAPEVINE_SERVICES})
+    string(REGEX REPLACE "^services_" "src/services/" GRAPEVINE_DIR_${layer} ${layer})
+    set(GRAPEVINE_ALLOWED_${layer} ${GRAPEVINE_ALLOWED_service})
 endforeach()
 set(GRAPEVINE_DIR_sim "sim")
 
@@ -83,7 +107,8 @@ endfunction()
 
 function(grapevine_check_edges name depends external)
     foreach(dependency IN LISTS depends)
-        if(NOT dependency IN_LIST GRAPEVINE_ALLOWED_${name})
+        string(REGEX REPLACE "^services_.*" services group ${dependency})
+        if(NOT dependency IN_LIST GRAPEVINE_ALLOWED_${name} AND NOT group IN_LIST GRAPEVINE_ALLOWED_${name})
             message(FATAL_ERROR "layer '${name}' must not depend on '${dependency}': no such edge in cmake/Layers.cmake")
         endif()
     endforeach()

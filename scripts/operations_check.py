@@ -13,7 +13,9 @@ import sys
 from collections import Counter
 from pathlib import Path
 
-CLASSES = ('Stack', 'Node', 'Endpoint')
+# The operations of a service are its functions that take the time. The others are for the kernel and other services.
+SERVICES = ('Admission', 'Lookup', 'Delivery', 'Carriers', 'Publications', 'Watch')
+CLASSES = ('Stack', 'Node', 'Endpoint', *SERVICES)
 
 
 def without_comments(text):
@@ -50,12 +52,14 @@ def first_type(parameters):
 def operations_in(text, name):
     """The public member functions of a class, as the table writes them."""
     declared = []
-    for declaration in public_part(body_of(text, name)).split(';'):
-        declaration = re.sub(r'{[^}]*}', ' ', declaration)
+    for declaration in re.sub(r'\)([ a-z]*){[^}]*}', r')\1;', public_part(body_of(text, name))).split(';'):
+        if name in SERVICES and 'TimePoint now' not in declaration:
+            continue
         found = re.search(r'([~\w]+)\s*\((.*)', declaration, flags=re.S)
         if not found or found[1].lstrip('~') == name or 'operator' in declaration:
             continue
-        declared.append((found[1], first_type(found[2])))
+        if (found[1], first_type(found[2])) not in declared:  # A const overload is the same operation.
+            declared.append((found[1], first_type(found[2])))
     times = Counter(member for member, _ in declared)
     return [f'{name}::{member}' + (f'({kind})' if times[member] > 1 else '') for member, kind in declared]
 

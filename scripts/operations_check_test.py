@@ -12,7 +12,8 @@ import operations_check  # noqa: E402
 
 ROOT = Path(__file__).resolve().parent.parent
 TABLE = ROOT / 'sim/workload_operations.cpp'
-HEADERS = [ROOT / 'src/stack/stack.hpp', ROOT / 'include/grapevine/node.hpp', ROOT / 'include/grapevine/endpoint.hpp']
+HEADERS = [ROOT / 'src/stack/stack.hpp', ROOT / 'include/grapevine/node.hpp', ROOT / 'include/grapevine/endpoint.hpp',
+           *ROOT.glob('src/services/*/*.hpp')]
 
 HEADER = '''
 class Stack {

@@ -30,10 +30,10 @@ SKIPPED_FOLDERS = {'.git', 'build', 'node_modules', 'target', '__pycache__', '.c
 TEXT_SUFFIXES = {'.cpp', '.hpp', '.md', '.cmake', '.txt', '.json', '.toml', '.py', '.sh', '.rs', '.js', '.mjs', '.ts',
                  '.in', '.yml', '.yaml', '.lock', ''}
 SANS_IO = {'base', 'wire', 'telemetry', 'membership', 'broadcast', 'directory', 'admission', 'fabric', 'delivery',
-           'paths', 'relay', 'quic', 'node', 'stack', 'sim', 'chaos'}
+           'paths', 'relay', 'quic', 'node', 'transport', 'services', 'stack', 'sim', 'chaos'}
 PROGRAMS = {'node_types', 'command', 'tools'}
 OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'grapevine', 'tests', 'bench', 'examples', 'public', 'console'}
-EDGE = PROGRAMS | {'io', 'grapevine', 'console', 'tests', 'bench', 'examples', 'interop'}
+EDGE = PROGRAMS | {'io', 'cli', 'grapevine', 'console', 'tests', 'bench', 'examples', 'interop'}
 
 
 # Where a file exists to do what its layer otherwise must not.
@@ -215,9 +215,16 @@ def layer_complaint(tree, source, name):
         return f'only <grapevine/...> and libraries here, not "{name}"'
     if '/' not in name or name.startswith('.'):
         return f'write the full path from src/, not "{name}"'
+    if source.layer == 'services':
+        own, other = source.name.split('/')[2], name.split('/')[1]
+        if first == 'services' and other not in (own, 'common'):
+            return f'service {own} must not include service {other}; use an interface of services/common'
+        if first != 'services' and first not in tree.allowed['service']:
+            return f'a service must not include layer {first}'
+        return None
     if source.layer in ('tests', 'bench', 'cmake', 'interop') or first == source.layer:
         return None
-    if first not in tree.allowed:
+    if first not in tree.allowed and first != 'services':
         return f'"{name}" is in no layer of cmake/Layers.cmake; libraries take <...>'
     if first not in tree.allowed.get(source.layer, set()):
         return f'layer {source.layer} must not include layer {first}'

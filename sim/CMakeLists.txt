@@ -6,6 +6,10 @@ if(Python3_FOUND)
     set(table "${CMAKE_CURRENT_SOURCE_DIR}/workload_operations.cpp")
     set(headers "${PROJECT_SOURCE_DIR}/src/stack/stack.hpp" "${PROJECT_SOURCE_DIR}/include/grapevine/node.hpp"
         "${PROJECT_SOURCE_DIR}/include/grapevine/endpoint.hpp")
+    foreach(name IN ITEMS admission/admission lookup/lookup delivery/delivery delivery/carriers publications/publications
+            watch/watch)
+        list(APPEND headers "${PROJECT_SOURCE_DIR}/src/services/${name}.hpp")
+    endforeach()
     set(check "${PROJECT_SOURCE_DIR}/scripts/operations_check.py")
     set(stamp "${CMAKE_CURRENT_BINARY_DIR}/operations.checked")
     add_custom_command(OUTPUT "${stamp}" DEPENDS "${check}" "${table}" ${headers} VERBATIM

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/node_types.hpp"
+#include "stack/services.hpp"
 #include "telemetry/catalogue.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -92,7 +93,7 @@ void ChaosCluster::start(std::size_t node) {
     members_[node].board = std::make_unique<telemetry::HealthBoard>();
     members_[node].health = std::make_unique<stack::MeshHealth>();
     world_.start(node);
-    (void)world_.stack(node).serve("", delivery::Service{}, now());
+    (void)world_.stack(node).services()->delivery.serve("", delivery::Service{}, now());
     world_.turn(node);
 }
 
@@ -134,7 +135,7 @@ void ChaosCluster::answer_all() {
         const auto waiting = std::exchange(unanswered_, {});
         for (const auto& [node, handle] : waiting) {
             if (world_.power(node) != Power::running) continue;
-            (void)world_.stack(node).answer(handle, {}, now());
+            (void)world_.stack(node).services()->delivery.answer(handle, {}, now());
             world_.turn(node);
         }
     }
@@ -208,7 +209,7 @@ ChaosCluster::Asked ChaosCluster::begin_contact(std::size_t from, std::size_t to
     delivery::Submission submission{
         {members_[to].name}, delivery::MessageKind::request, base::Bytes(kContactBytes, 1), {}, {}};
     submission.options.deadline = chaos::kContactMax;
-    if (const auto id = stack.submit(std::move(submission), now())) asked.request = id->sequence;
+    if (const auto id = stack.services()->delivery.submit(std::move(submission), now())) asked.request = id->sequence;
     if (world_.spec(from).mesh == world_.spec(to).mesh) asked.ping = stack.ping(world_.id(to), now());
     return asked;
 }

@@ -5,7 +5,7 @@
 // Each honest node has a network of its own. A hostile key passes no broadcast on, takes any number of neighbours,
 // offers itself to every newcomer of which it hears, names only hostile keys when it is asked for peers, and joins a
 // random honest node again and again. Nodes of a mesh also look for honest neighbours in their directory
-// (node/node.hpp, rule 9); these do not, so they are no better off than a mesh.
+// (node/node_strangers.cpp); these do not, so they are no better off than a mesh.
 
 #include <cstddef>
 #include <cstdint>

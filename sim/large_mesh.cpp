@@ -108,7 +108,7 @@ IdleCost LargeMesh::idle(base::Duration time) {
             sum.wakeups += static_cast<double>(counters.wakes + counters.arrivals);
             sum.packets += static_cast<double>(counters.sent);
             sum.bytes += static_cast<double>(counters.bytes_sent);
-            for (const node::Figure& figure : world_.figures(node))
+            for (const node::NamedCounter& figure : world_.named_counters(node))
                 if (figure.name.starts_with("directory.emitted_")) sum.digests += static_cast<double>(figure.value);
         }
         return sum;

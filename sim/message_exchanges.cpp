@@ -57,8 +57,8 @@ void MessageWorld::on_turn(std::size_t node, std::size_t peer, ExchangeTurn& tur
     it->second.heard_all = turn.last == node::Last::yes;
     const node::ExchangeId id = it->second.id;
     if (turn.frame)
-        drive(node, [&](node::Node& n, node::Effects& out) {
-            n.on_frame({this->id(peer), node::Standing::member, {}, {}}, id, std::move(*turn.frame), now(), out);
+        drive(node, [&](node::Node& n) {
+            n.on_frame({this->id(peer), node::PeerRole::member, {}, {}}, id, std::move(*turn.frame), now());
         });
     it = process.exchanges.find(turn.exchange);
     if (it == process.exchanges.end() || !it->second.heard_all) return;
@@ -73,7 +73,7 @@ void MessageWorld::end_exchange(std::size_t node, ExchangeId exchange, std::stri
     const base::EndpointId peer = this->id(it->second.peer);
     process.by_id.erase(id);
     process.exchanges.erase(it);
-    drive(node, [&](node::Node& n, node::Effects& out) { n.on_exchange_over(peer, id, error, now(), out); });
+    drive(node, [&](node::Node& n) { n.on_exchange_over(peer, id, error, now()); });
 }
 
 }  // namespace grapevine::sim

@@ -179,9 +179,7 @@ void MessageWorld::deliver_in_order(std::size_t node, std::size_t peer, LinkId i
         GossipMessage message = std::move(next->second);
         link->early.erase(next);
         ++link->next_in;
-        drive(node, [&](node::Node& n, node::Effects& out) {
-            n.on_gossip(id(peer), message.topic, std::move(message.message), now(), out);
-        });
+        drive(node, [&](node::Node& n) { n.on_gossip(id(peer), message.topic, std::move(message.message), now()); });
     }
 }
 
@@ -215,7 +213,7 @@ void MessageWorld::on_close(std::size_t node, std::size_t peer, LinkId id_of_lin
 void MessageWorld::lose(std::size_t node, std::size_t peer, LinkId link, node::LinkEnd end, std::string_view reason) {
     if (find_link(node, peer, link) == nullptr) return;
     processes_[node].links.erase(peer);
-    drive(node, [&](node::Node& n, node::Effects& out) { n.on_link_lost(id(peer), end, reason, now(), out); });
+    drive(node, [&](node::Node& n) { n.on_link_lost(id(peer), end, reason, now()); });
 }
 
 void MessageWorld::probe(std::size_t from, const base::EndpointId& peer) {
@@ -268,7 +266,7 @@ void MessageWorld::on_nobody_there(std::size_t node, std::size_t peer, const Nob
         lose(node, peer, answer.link, node::LinkEnd::dial_failed, "unreachable");
         return;
     }
-    drive(node, [&](node::Node& n, node::Effects& out) { n.on_unreachable(id(peer), now(), out); });
+    drive(node, [&](node::Node& n) { n.on_unreachable(id(peer), now()); });
 }
 
 }  // namespace grapevine::sim

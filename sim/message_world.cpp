@@ -12,23 +12,25 @@ void MessageWorld::boot(std::size_t node) {
     if (processes_.size() <= node) processes_.resize(node + 1);
     Process& process = processes_[node];
     Machine& m = machine(node);
-    process.node =
-        std::make_unique<node::Node>(node::Config{mesh_config(node), {}, recorder(node)}, m.key, *m.rng, *m.ledger);
-    drive(node, [&](node::Node& n, node::Effects& out) { n.start({m.addr}, now(), out); });
+    process.out = std::make_unique<node::Effects>();
+    process.node = std::make_unique<node::Node>(node::Config{mesh_config(node), recorder(node)}, m.key, *m.rng,
+                                                *m.ledger, *process.out);
+    drive(node, [&](node::Node& n) { n.start({m.addr}, now()); });
     if (!m.spec.topic) return;
-    drive(node, [&](node::Node& n, node::Effects& out) {
-        const auto status = n.join_topic(*m.spec.topic, seed_addrs(node), now(), out);
+    drive(node, [&](node::Node& n) {
+        const auto status = n.join_topic(*m.spec.topic, seed_addrs(node), now());
         if (!status) fault("node " + std::to_string(node) + " cannot join its topic: " + status.error().message);
     });
 }
 
 void MessageWorld::destroy(std::size_t node) {
     // Nobody answers for a process that crashed: what its peers learn, they learn from silence.
+    processes_[node].node.reset();
     processes_[node] = Process{};
 }
 
 void MessageWorld::say_goodbye(std::size_t node) {
-    drive(node, [&](node::Node& n, node::Effects& out) { n.leave(now(), out); });
+    drive(node, [&](node::Node& n) { n.leave(now()); });
     std::vector<std::size_t> peers;
     for (const auto& [peer, link] : processes_[node].links)
         peers.push_back(peer);
@@ -37,12 +39,12 @@ void MessageWorld::say_goodbye(std::size_t node) {
 }
 
 void MessageWorld::tell_address(std::size_t node) {
-    drive(node, [&](node::Node& n, node::Effects& out) { n.set_addrs({machine(node).addr}, now(), out); });
+    drive(node, [&](node::Node& n) { n.set_addrs({machine(node).addr}, now()); });
 }
 
 base::Status MessageWorld::broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) {
     base::Status status;
-    drive(node, [&](node::Node& n, node::Effects& out) { status = n.broadcast(topic, content, now(), out); });
+    drive(node, [&](node::Node& n) { status = n.broadcast(topic, content, now()); });
     rearm(node);
     return status;
 }
@@ -51,8 +53,8 @@ std::vector<node::DirectoryRow> MessageWorld::directory(std::size_t node) const 
     return processes_[node].node->directory(now());
 }
 
-std::vector<node::Figure> MessageWorld::figures(std::size_t node) const {
-    return processes_[node].node->figures();
+std::vector<node::NamedCounter> MessageWorld::named_counters(std::size_t node) const {
+    return processes_[node].node->named_counters();
 }
 
 std::optional<base::TimePoint> MessageWorld::deadline(std::size_t node) const {
@@ -64,7 +66,7 @@ void MessageWorld::report_heard(std::size_t node) {
         const auto peer = find(id);
         const Link* link = peer ? find_link(node, *peer) : nullptr;
         if (link == nullptr) continue;
-        drive(node, [&](node::Node& n, node::Effects& out) { n.heard(id, link->heard, now(), out); });
+        drive(node, [&](node::Node& n) { n.heard(id, link->heard, now()); });
     }
 }
 
@@ -72,7 +74,7 @@ void MessageWorld::take_deadline(std::size_t node) {
     const auto due = deadline(node);
     if (!due || *due > now()) return;
     report_heard(node);
-    drive(node, [&](node::Node& n, node::Effects& out) { n.on_deadline(now(), out); });
+    drive(node, [&](node::Node& n) { n.on_deadline(now()); });
 }
 
 void MessageWorld::execute(std::size_t index, node::Effect& effect) {

@@ -33,7 +33,7 @@ public:
 
     base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
-    [[nodiscard]] std::vector<node::Figure> figures(std::size_t node) const override;
+    [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
 
 protected:
     void boot(std::size_t node) override;
@@ -69,6 +69,7 @@ private:
         bool heard_all = false;
     };
     struct Process {
+        std::unique_ptr<node::Effects> out;
         std::unique_ptr<node::Node> node;
         std::map<std::size_t, Link> links;  // By peer.
         std::map<ExchangeId, Exchange> exchanges;
@@ -81,9 +82,8 @@ private:
     // Runs `input(node, effects)` on the node and carries out what it asks for.
     template <typename Input>
     void drive(std::size_t index, Input input) {
-        node::Effects effects;
-        input(*processes_[index].node, effects);
-        for (auto& effect : effects)
+        input(*processes_[index].node);
+        for (auto& effect : std::exchange(*processes_[index].out, {}))
             execute(index, effect);
     }
     void execute(std::size_t index, node::Effect& effect);

@@ -5,6 +5,7 @@
 #include "paths/relay_addrs.hpp"
 #include "sim/reach_trial.hpp"
 #include "sim/site_world.hpp"
+#include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::sim {
@@ -35,7 +36,7 @@ void expect_all_through(const ReachCase& reach) {
     EXPECT_EQ(report.stopped, 0U);
 }
 
-TEST(Reach, TheLawsHoldInAHundredNetworks) {
+TEST(Reach, TheInvariantsHoldInAHundredNetworks) {
     for (std::uint64_t seed = 1; seed <= 100; ++seed)
         EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
             << "grapevine sim reach --seed " << seed;
@@ -94,7 +95,7 @@ public:
     explicit BusyWorld(const ReachCase& reach)
         : world(reach, 1, [this](Role role, stack::Event& event) {
               if (const auto* handle = stack::report_in<delivery::Handle>(event))
-                  world.stack(role).answer(handle->handle, {}, world.now());
+                  world.stack(role).services()->delivery.answer(handle->handle, {}, world.now());
           }) {
         for (const Role role : {kGatewayA, kGatewayB, kWorkerA, kWorkerB})
             world.start(role);
@@ -110,8 +111,8 @@ public:
                 for (const telemetry::HealthIssue& issue : world.health(role).issues())
                     issues[issue.code] = issue.text;
                 if (role > kWorkerB) continue;
-                (void)world.stack(role).submit({{names_[role]}, delivery::MessageKind::request, {1}, {2s}},
-                                               world.now());
+                (void)world.stack(role).services()->delivery.submit(
+                    {{names_[role]}, delivery::MessageKind::request, {1}, {2s}}, world.now());
                 world.turn(role);
             }
         return issues;

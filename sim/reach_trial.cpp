@@ -5,6 +5,7 @@
 
 #include "paths/relay_addrs.hpp"
 #include "sim/site_world.hpp"
+#include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::sim {
@@ -18,8 +19,8 @@ constexpr base::Duration kRelayAway = 30s;
 constexpr base::Duration kTick = 100ms;
 constexpr std::size_t kLargeRequestBytes = 60'000, kStreamBytes = 20'000;
 constexpr base::Duration kRestAfter = 60s;
-// Law 4: the most in so long a time. Searches for a direct path go on, and begin anew with each connection. Where one
-// probe causes the next, there are thousands.
+// Invariant 4: the most in so long a time. Searches for a direct path go on, and begin anew with each connection. Where
+// one probe causes the next, there are thousands.
 constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
     {{"paths.questions_sent", 600}, {"directory.emitted_urgent", 4}}};
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
@@ -91,7 +92,7 @@ private:
             note(who + " was stopped at step " + std::to_string(errands_[worker].step) +
                  "; it was said:" + said[worker]);
             if (must[worker])
-                report_.findings.push_back("law 1: " + who + " gets nothing through");
+                report_.findings.push_back("invariant 1: " + who + " gets nothing through");
             else
                 judge_words(who, said[worker] + (errands_[worker].answered_at ? said_by(worker) : ""), expected);
         }
@@ -117,7 +118,7 @@ private:
                                      is_stream ? delivery::MessageKind::stream : delivery::MessageKind::request,
                                      base::Bytes(bytes),
                                      {bytes == kLargeRequestBytes ? 30s : 10s}};
-        errand.open = world_.stack(worker).submit(std::move(message), world_.now())->sequence;
+        errand.open = world_.stack(worker).services()->delivery.submit(std::move(message), world_.now())->sequence;
         errand.streamed = 0;
         world_.turn(worker);
     }
@@ -131,7 +132,8 @@ private:
                  std::string(delivery::name(finished.ending)));
         if (finished.ending == delivery::Ending::acknowledged && errand.step == Errand::stream) {
             const stack::ByteStreamRef stream{stack::StreamSide::ours, finished.message.value};
-            (void)world_.stack(worker).write(stream, base::Bytes(kStreamBytes), node::Last::yes, world_.now());
+            (void)world_.stack(worker).services()->streams.write(stream, base::Bytes(kStreamBytes), node::Last::yes,
+                                                                 world_.now());
             return;
         }
         errand.open.reset();
@@ -143,7 +145,7 @@ private:
 
     void on_stream(Role worker, const stack::ByteStreamEvent& event) {
         if (const auto* bytes = std::get_if<stack::StreamBytes>(&event)) {
-            world_.stack(worker).consume(bytes->stream, bytes->data.size(), world_.now());
+            world_.stack(worker).services()->streams.consume(bytes->stream, bytes->data.size(), world_.now());
             Errand& errand = errands_[other(worker)];
             errand.streamed += bytes->data.size();
             if (bytes->fin && errand.step == Errand::stream && errand.streamed == kStreamBytes)
@@ -157,7 +159,7 @@ private:
 
     void hear(Role role, stack::Event& event) {
         if (const auto* handle = stack::report_in<delivery::Handle>(event))
-            world_.stack(role).answer(handle->handle, {}, world_.now());
+            world_.stack(role).services()->delivery.answer(handle->handle, {}, world_.now());
         if (const auto* finished = stack::report_in<delivery::Finished>(event)) on_finished(role, *finished);
         if (const auto* stream = std::get_if<stack::ByteStreamEvent>(&event)) on_stream(role, *stream);
         const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
@@ -184,23 +186,23 @@ private:
     void judge_words(const std::string& who, const std::string& said, const Expectation& expected) {
         const auto is_said = [&](std::string_view cause) { return said.find(cause) != std::string::npos; };
         if (std::ranges::none_of(expected.causes, is_said))
-            report_.findings.push_back("law 2: " + who + " gets nothing through, and no true cause is named");
+            report_.findings.push_back("invariant 2: " + who + " gets nothing through, and no true cause is named");
         for (const std::string_view cause : std::span(kCauses).subspan(1))
             if (is_said(cause) && !expected.causes.contains(cause))
-                report_.findings.push_back("law 2: '" + std::string(cause) + "' is named, and is not true");
+                report_.findings.push_back("invariant 2: '" + std::string(cause) + "' is named, and is not true");
     }
 
     void judge_calm() {
-        if (deaths_ > 0) report_.findings.emplace_back("law 3: a node that runs was declared dead");
+        if (deaths_ > 0) report_.findings.emplace_back("invariant 3: a node that runs was declared dead");
         world_.run_for(1s);
         for (const Role worker : {kWorkerA, kWorkerB})
             if (const std::string said = issues_of(worker); !said.empty())
-                report_.findings.push_back("law 3: all gets through, and yet:" + said);
+                report_.findings.push_back("invariant 3: all gets through, and yet:" + said);
     }
 
     [[nodiscard]] std::uint64_t count(Role role, std::string_view name) {
-        const auto figures = world_.stack(role).figures();
-        return std::ranges::find(figures, name, &node::Figure::name)->value;
+        const auto figures = world_.stack(role).named_counters();
+        return std::ranges::find(figures, name, &node::NamedCounter::name)->value;
     }
 
     void judge_rest() {
@@ -214,7 +216,7 @@ private:
         for (const Role worker : {kWorkerA, kWorkerB})
             for (const auto& [name, most] : kAtRest)
                 if (const std::uint64_t more = count(worker, name) - *earlier++; more > most)
-                    report_.findings.push_back("law 4: at rest, " + std::string(name) + " of " +
+                    report_.findings.push_back("invariant 4: at rest, " + std::string(name) + " of " +
                                                std::string(kRoleNames[worker]) + " grew by " + std::to_string(more));
     }
 

@@ -1,12 +1,13 @@
 #pragma once
 
-// Runs a ReachCase in the simulator, before and after its change, and holds it to these laws:
+// Runs a ReachCase in the simulator, before and after its change, and holds it to these invariants:
 //
 //  1. If the workers can reach a common relay or each other, a request of 60,000 bytes and a stream get through, in
 //     both directions, within kThroughWithin. The sender may try again.
 //  2. If a worker gets nothing through, then kNamedWithin after its first try the health of some node, or its own
 //     `why`, names a cause that is true, and none that is false.
-//  3. As long as nothing changes and law 1 applies both ways, nobody is declared dead, and the workers are healthy.
+//  3. As long as nothing changes and invariant 1 applies both ways, nobody is declared dead, and the workers are
+//     healthy.
 //  4. A minute after all got through, the workers are at rest: their addresses do not flap, and probes do not
 //     keep each other going.
 

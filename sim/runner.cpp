@@ -6,6 +6,7 @@
 #include "base/blake3.hpp"
 #include "sim/message_world.hpp"
 #include "sim/runner_impl.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim {
 
@@ -127,7 +128,7 @@ void Runner::start(std::size_t node, Change change) {
     observer_.started(node, change);
     world_->start(node);
     if (!has_step<RequestStep>()) return;
-    (void)stacks_->stack(node).serve("", delivery::Service{}, world_->now());
+    (void)stacks_->stack(node).services()->delivery.serve("", delivery::Service{}, world_->now());
     stacks_->turn(node);
 }
 

@@ -65,7 +65,7 @@ private:
     void request(std::size_t from, std::size_t to, base::Duration within);
     void end_request(const AskedKey& key);
     void end_publication(const delivery::Announcement& what);
-    [[nodiscard]] bool is_same_life(std::size_t node, std::uint32_t start) const;
+    [[nodiscard]] bool is_same_incarnation(std::size_t node, std::uint32_t start) const;
     [[nodiscard]] std::vector<std::size_t> choose(const Targets& targets, std::size_t repetition);
     [[nodiscard]] std::vector<std::size_t> running() const;
     template <typename Action>

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sim/runner_impl.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim {
 
@@ -16,7 +17,7 @@ constexpr std::size_t kTrafficNotesMax = 5;      // Of each kind.
 
 }  // namespace
 
-bool Runner::is_same_life(std::size_t node, std::uint32_t start) const {
+bool Runner::is_same_incarnation(std::size_t node, std::uint32_t start) const {
     return world_->power(node) == Power::running && starts_[node] == start && observer_.tracker().member(node).present;
 }
 
@@ -35,7 +36,7 @@ void Runner::request(std::size_t from, std::size_t to, base::Duration within) {
     delivery::Submission submission{
         {world_->id(to).hex()}, delivery::MessageKind::request, base::Bytes(kRequestBytes, 1), {}, {}};
     submission.options.deadline = within;
-    const auto id = stacks_->stack(from).submit(std::move(submission), world_->now());
+    const auto id = stacks_->stack(from).services()->delivery.submit(std::move(submission), world_->now());
     ++figures_.requests;
     if (!id) return fail("node " + std::to_string(from) + " cannot send a request");
     const AskedKey key{from, id->sequence};
@@ -47,7 +48,8 @@ void Runner::request(std::size_t from, std::size_t to, base::Duration within) {
 void Runner::end_request(const AskedKey& key) {
     const Asked asked = asked_.at(key);
     asked_.erase(key);
-    if (asked.acknowledged || !is_same_life(key.first, asked.from_start) || !is_same_life(asked.to, asked.to_start))
+    if (asked.acknowledged || !is_same_incarnation(key.first, asked.from_start) ||
+        !is_same_incarnation(asked.to, asked.to_start))
         return;
     world_->note("unacknowledged " + std::to_string(key.first) + " -> " + std::to_string(asked.to));
     if (++figures_.unacknowledged <= kTrafficNotesMax && scenario_.expect.unacknowledged_max)
@@ -61,7 +63,7 @@ void Runner::act(const PublishStep& step, std::size_t) {
     base::Bytes content = base::to_bytes("publication " + std::to_string(messages_++));
     content.resize(kPublicationBytes);
     ++figures_.publications;
-    const auto what = stacks_->stack(author).publish(std::move(content), world_->now());
+    const auto what = stacks_->stack(author).services()->publications.publish(std::move(content), world_->now());
     if (!what) return fail("node " + std::to_string(author) + " cannot publish");
     for (const std::size_t node : nodes)
         if (node != author && world_->spec(node).mesh == world_->spec(author).mesh)
@@ -74,7 +76,7 @@ void Runner::end_publication(const delivery::Announcement& what) {
     const auto unheard = std::exchange(unheard_[what], {});
     unheard_.erase(what);
     for (const auto& [node, start] : unheard) {
-        if (!is_same_life(node, start)) continue;
+        if (!is_same_incarnation(node, start)) continue;
         if (++figures_.unheard <= kTrafficNotesMax && scenario_.expect.unheard_max)
             fail("(publication) node " + std::to_string(node) + " did not hear what node " +
                  std::to_string(world_->find(what.author).value_or(world_->size())) + " published");
@@ -85,7 +87,7 @@ void Runner::hear(std::size_t node, const stack::Event& event) {
     if (const auto* handle = stack::report_in<delivery::Handle>(event))
         after({}, [this, node, number = handle->handle] {
             if (world_->power(node) != Power::running) return;
-            (void)stacks_->stack(node).answer(number, {}, world_->now());
+            (void)stacks_->stack(node).services()->delivery.answer(number, {}, world_->now());
             stacks_->turn(node);
         });
     if (const auto* end = stack::report_in<delivery::Finished>(event)) {

@@ -4,6 +4,7 @@
 
 #include "paths/relay_addrs.hpp"
 #include "sim/sites.hpp"
+#include "stack/services.hpp"
 #include "wire/admission.hpp"
 
 namespace grapevine::sim {
@@ -86,7 +87,7 @@ void SiteWorld::start(Role role) {
     if (relay_server_of(reach_) == role) node.plan.serve(base::SocketAddr::v4(0, 0, 0, 0, SiteNetwork::kPort));
     node.stack.start(announced, now_);
     node.plan.set_addrs(announced);
-    (void)node.stack.serve("", {}, now_);
+    (void)node.stack.services()->delivery.serve("", {}, now_);
     turn(role);
     if (!tickets_[role]) tickets_[role] = node.stack.addr();
 }

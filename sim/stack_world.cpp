@@ -83,8 +83,8 @@ std::vector<node::DirectoryRow> StackWorld::directory(std::size_t node) const {
     return stacks_[node]->node().directory(now());
 }
 
-std::vector<node::Figure> StackWorld::figures(std::size_t node) const {
-    return stacks_[node]->figures();
+std::vector<node::NamedCounter> StackWorld::named_counters(std::size_t node) const {
+    return stacks_[node]->named_counters();
 }
 
 std::optional<base::TimePoint> StackWorld::deadline(std::size_t node) const {
@@ -154,29 +154,30 @@ void StackWorld::settle(std::size_t node) {
     while (auto event = stack.poll_event()) {
         ++events;
         if (listen_) listen_(node, *event);
-        std::visit(
-            base::Overloaded{
-                [&](stack::Left&) { left = true; },
-                [](stack::PingDone&) {},
-                [](stack::DeliveryReport&) {},
-                [](stack::FabricReport&) {},
-                [](stack::PublicationReport&) {},
-                [](stack::TopicFlow&) {},
-                [](stack::WatchReport&) {},
-                [](stack::ByteStreamEvent&) {},
-                [](stack::AppEvent&) {},
-                [&](stack::LimitExceeded& e) {
-                    const bool of_peers =
-                        e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
-                    if (of_peers && !hostiles_.empty()) return;
-                    fault("node " + std::to_string(node) + " broke a law of its ledger: " + telemetry::describe(e));
-                },
-                [](stack::LimitKept&) {},
-                [&](auto& e) {  // What only a closed mesh says is for tests of stacks.
-                    if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>) report(node, std::move(e));
-                },
-            },
-            *event);
+        std::visit(base::Overloaded{
+                       [&](stack::Left&) { left = true; },
+                       [](stack::PingDone&) {},
+                       [](stack::DeliveryReport&) {},
+                       [](stack::FabricReport&) {},
+                       [](stack::PublicationReport&) {},
+                       [](stack::TopicFlow&) {},
+                       [](stack::WatchReport&) {},
+                       [](stack::ByteStreamEvent&) {},
+                       [](stack::AppEvent&) {},
+                       [&](stack::LimitExceeded& e) {
+                           const bool of_peers =
+                               e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
+                           if (of_peers && !hostiles_.empty()) return;
+                           fault("node " + std::to_string(node) +
+                                 " broke an invariant of its ledger: " + telemetry::describe(e));
+                       },
+                       [](stack::LimitKept&) {},
+                       [&](auto& e) {  // What only a closed mesh says is for tests of stacks.
+                           if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>)
+                               report(node, std::move(e));
+                       },
+                   },
+                   *event);
     }
     weigh(node, events, static_cast<std::size_t>(machine(node).counters.sent - sent));
     if (left) machine(node).ends_at = now();

@@ -42,7 +42,7 @@ public:
 
     base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
-    [[nodiscard]] std::vector<node::Figure> figures(std::size_t node) const override;
+    [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
     // With the home relay, if there is one.
     [[nodiscard]] wire::EndpointAddr addr(std::size_t node) const override;
     // NATs and relays are added before nodes start.

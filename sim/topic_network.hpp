@@ -97,7 +97,7 @@ public:
     void reschedule(std::size_t node);
 
     void at(base::TimePoint when, std::function<void()> action);
-    // If the node lives the same life then.
+    // If the node lives the same incarnation then.
     void at(std::size_t node, base::TimePoint when, std::function<void()> action);
     void run_until(base::TimePoint end);
     void run_for(base::Duration time) { run_until(now_ + time); }

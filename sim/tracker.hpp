@@ -21,7 +21,7 @@ public:
     };
 
     void add(std::size_t mesh);
-    // The node came up: nobody knows this life of it, and it knows nobody.
+    // The node came up: nobody knows this incarnation of it, and it knows nobody.
     void started(std::size_t node);
     // It crashed, or says goodbye.
     void gone(std::size_t node);

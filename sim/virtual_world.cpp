@@ -347,7 +347,7 @@ std::optional<std::size_t> World::at_ip(base::SocketAddr addr) const {
 }
 
 std::uint64_t World::figure(std::size_t node, std::string_view name) const {
-    for (const auto& figure : figures(node))
+    for (const auto& figure : named_counters(node))
         if (figure.name == name) return figure.value;
     return 0;
 }

@@ -102,7 +102,7 @@ public:
 
     // Views of a running node.
     [[nodiscard]] virtual std::vector<node::DirectoryRow> directory(std::size_t node) const = 0;
-    [[nodiscard]] virtual std::vector<node::Figure> figures(std::size_t node) const = 0;
+    [[nodiscard]] virtual std::vector<node::NamedCounter> named_counters(std::size_t node) const = 0;
     [[nodiscard]] std::uint64_t figure(std::size_t node, std::string_view name) const;
 
     [[nodiscard]] std::size_t size() const { return machines_.size(); }
@@ -128,7 +128,7 @@ public:
 
     // Every process started from now on records spans, on its own wall clock; null config: none does.
     void record(std::optional<telemetry::RecorderConfig> config) { recording_ = config; }
-    // Of a machine, over all its lives; null if it does not record.
+    // Of a machine, over all its incarnations; null if it does not record.
     [[nodiscard]] telemetry::Recorder* recorder(std::size_t node) { return machines_[node].recorder.get(); }
 
     void on_report(OnReport handler) { on_report_ = std::move(handler); }

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "sim/stack_world.hpp"
+#include "stack/services.hpp"
 #include "wire/admission.hpp"
 
 using namespace grapevine;
@@ -45,7 +46,7 @@ public:
             if (world_.size() > 0) spec.seeds = {0};
             const std::size_t node = world_.add(std::move(spec));
             world_.start(node);
-            (void)world_.stack(node).serve("", delivery::Service{}, world_.now());
+            (void)world_.stack(node).services()->delivery.serve("", delivery::Service{}, world_.now());
             campaign_.nodes.push_back(world_.addr(node));
         }
         campaign_.attack = sim::find_attack("garble");
@@ -74,7 +75,7 @@ public:
     void check() {
         run_for(200ms);
         delivery::Submission request{{world_.id(0).hex()}, delivery::MessageKind::request, {1}, {}, {}};
-        asked_ = world_.stack(1).submit(std::move(request), world_.now())->sequence;
+        asked_ = world_.stack(1).services()->delivery.submit(std::move(request), world_.now())->sequence;
         world_.turn(1);
         for (int waits = 0; waits < 100 && !ending_; ++waits)
             run_for(kRoundTrips);
@@ -103,7 +104,7 @@ private:
     void run_for(base::Duration time) {
         world_.run_until(world_.now() + time);
         for (const auto& [node, handle] : std::exchange(handles_, {})) {
-            (void)world_.stack(node).answer(handle, {}, world_.now());
+            (void)world_.stack(node).services()->delivery.answer(handle, {}, world_.now());
             world_.turn(node);
         }
     }

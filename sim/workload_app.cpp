@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
+#include "services/delivery/byte_streams.hpp"
 #include "sim/workload_impl.hpp"
-#include "stack/byte_streams.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim {
 
@@ -12,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using base::Overloaded;
-using delivery::Verdict;
+using delivery::Disposition;
 
 constexpr std::size_t kReplyMax = 1000;
 constexpr base::Duration kConversationMax = 8s;  // Then whoever dialled closes the connection.
@@ -41,7 +42,7 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                            judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
                    },
                    [&](const stack::WatchReport& e) {
-                       if (const auto* lied = std::get_if<node::WatchLied>(&e);
+                       if (const auto* lied = std::get_if<services::WatchLied>(&e);
                            lied && !world_.is_hostile(lied->gateway))
                            judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
                    },
@@ -62,7 +63,7 @@ void Workload::hear(std::size_t node, const stack::DeliveryReport& report) {
     const auto* end = std::get_if<delivery::Finished>(&report);
     if (end == nullptr) return;
     judge_.finished(life(node), *end, now());
-    const stack::ByteStreamRef stream = stack::ByteStreams::ref_of(end->message);
+    const stack::ByteStreamRef stream = services::ByteStreams::ref_of(end->message);
     const auto asked = app(node).streams.find(stream);
     if (asked == app(node).streams.end()) return;
     if (end->ending != delivery::Ending::acknowledged) {
@@ -82,21 +83,22 @@ void Workload::handle(std::size_t node, const delivery::Handle& handle) {
     if (roll < 4) return;
     const base::Duration delay = roll < 20 ? rng.between(1ms, 4s) : base::Duration{};
     const bool is_unwanted = handle.kind == delivery::MessageKind::stream && world_.is_hostile(handle.from);
-    const Verdict verdict = is_unwanted ? Verdict::refused
-                            : roll < 25 ? Verdict::failed
-                            : roll < 30 ? Verdict::refused
-                                        : Verdict::done;
+    const Disposition verdict = is_unwanted ? Disposition::refused
+                                : roll < 25 ? Disposition::failed
+                                : roll < 30 ? Disposition::refused
+                                            : Disposition::done;
     later(delay, node, [this, node, handle, verdict] { answer(node, handle, verdict); });
 }
 
-void Workload::answer(std::size_t node, const delivery::Handle& handle, Verdict verdict) {
+void Workload::answer(std::size_t node, const delivery::Handle& handle, Disposition verdict) {
     base::Bytes reply(handle.payload.begin(),
                       handle.payload.begin() + static_cast<std::ptrdiff_t>(std::min(handle.payload.size(), kReplyMax)));
-    const auto answered = stack(node).answer(handle.handle, {verdict, std::move(reply), {}, {}}, now());
+    const auto answered =
+        stack(node).services()->delivery.answer(handle.handle, {verdict, std::move(reply), {}, {}}, now());
     if (answered == delivery::Answered::late) return;
     judge_.answered(life(node), handle, verdict, now());
-    if (handle.kind != delivery::MessageKind::stream || verdict != Verdict::done) return;
-    const stack::ByteStreamRef stream = stack::ByteStreams::ref_of(handle.handle);
+    if (handle.kind != delivery::MessageKind::stream || verdict != Disposition::done) return;
+    const stack::ByteStreamRef stream = services::ByteStreams::ref_of(handle.handle);
     judge_.begin(Promise::stream, life(node), handle.handle.value * 2 + 1, base::TimePoint::max(), "taken");
     open_pipe(node, stream,
               mix(word_of(handle.from), mix(handle.message.incarnation.value, handle.message.sequence.value)), false);
@@ -119,7 +121,7 @@ void Workload::say(std::size_t node, const stack::ByteStreamRef& stream) {
     if (found == app(node).streams.end() || found->second.finished_saying) return;
     Pipe& pipe = found->second;
     const base::Bytes rest = pattern_bytes(pipe.says, pipe.say_size - pipe.said, pipe.said);
-    const auto taken = stack(node).write(stream, rest, node::Last::yes, now());
+    const auto taken = stack(node).services()->streams.write(stream, rest, node::Last::yes, now());
     if (!taken) return;  // It is over, and its end not told yet.
     pipe.said += *taken;
     pipe.finished_saying = pipe.said == pipe.say_size;
@@ -129,7 +131,7 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
     std::visit(Overloaded{
                    [&](const stack::StreamBytes& e) {
                        later({}, node, [this, node, stream = e.stream, size = e.data.size()] {
-                           stack(node).consume(stream, size, now());
+                           stack(node).services()->streams.consume(stream, size, now());
                        });
                        const auto found = app(node).streams.find(e.stream);
                        if (found == app(node).streams.end())

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "sim/workload_impl.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim {
 
@@ -134,7 +135,7 @@ std::uint64_t Workload::request(std::size_t node, const std::string& name, base:
     letter.options.deadline = deadline;
     letter.options.repetition = delivery::Repetition::idempotent;  // Its receiver may have been started again since it
                                                                    // was last heard of.
-    const auto id = stack(node).submit(
+    const auto id = stack(node).services()->delivery.submit(
         {{letter.name}, letter.kind, pattern_bytes(letter.pattern, letter.size), letter.options, {}}, now());
     if (!id) {
         judge_.find(to_text(life(node)) + ": nothing is taken in the calm");
@@ -181,9 +182,9 @@ void Workload::check_lost_acknowledgements() {
 void Workload::check_service() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_running(node)) continue;
-        (void)stack(node).serve("", delivery::Service{}, now());
+        (void)stack(node).services()->delivery.serve("", delivery::Service{}, now());
         for (const std::string& name : members_[node].app.services)
-            if (!name.empty()) stack(node).stop_serving(name, now());
+            if (!name.empty()) stack(node).services()->delivery.stop_serving(name, now());
         world_.turn(node);
     }
     std::vector<std::pair<Life, std::uint64_t>> asked;
@@ -203,7 +204,7 @@ void Workload::check_publications() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!members_[node].is_fixed) continue;
         const std::uint64_t content = new_content();
-        const auto what = stack(node).publish(pattern_bytes(content, 2000), now());
+        const auto what = stack(node).services()->publications.publish(pattern_bytes(content, 2000), now());
         if (!what) return judge_.find(to_text(life(node)) + ": nothing is published in the calm");
         note_published(world_.id(node), what->number, content, 2000);
         said.emplace_back(node, *what);
@@ -226,12 +227,12 @@ void Workload::check_watch() {
     std::size_t watcher = size() - 1;
     while (!is_running(watcher))
         --watcher;
-    if (const auto status = stack(watcher).watch("mesh1", now()); !status)
+    if (const auto status = stack(watcher).services()->watch.watch("mesh1", now()); !status)
         return judge_.find(to_text(life(watcher)) + " may not watch mesh1: " + status.error().message);
     world_.turn(watcher);
     const auto is_right = [&] {
         std::set<std::size_t> seen, members;
-        for (const auto& row : stack(watcher).node().watched("mesh1", now()))
+        for (const auto& row : stack(watcher).services()->watch.watched("mesh1", now()))
             if (!world_.is_hostile(row.id)) seen.insert(world_.find(row.id).value_or(size()));
         for (std::size_t node = 0; node < size(); ++node)
             if (is_running(node) && members_[node].mesh == "mesh1") members.insert(node);
@@ -240,9 +241,10 @@ void Workload::check_watch() {
     const bool has_heard_lies =
         std::ranges::any_of(campaigns_, [](const Campaign& one) { return one.attack->endured == Endured::afterwards; });
     if (!run_until(is_right, has_heard_lies ? kWatchAfterLiesMax : kWatchMax))
-        judge_.find(
-            to_text(life(watcher)) + " watches mesh1 and does not see it as it is: " +
-            (stack(watcher).node().watch_sources().empty() ? "" : stack(watcher).node().watch_sources().front().text));
+        judge_.find(to_text(life(watcher)) + " watches mesh1 and does not see it as it is: " +
+                    (stack(watcher).services()->watch.sources().empty()
+                         ? ""
+                         : stack(watcher).services()->watch.sources().front().text));
 }
 
 // Half of them leave, once everything that was promised has had its time; the others are ended.

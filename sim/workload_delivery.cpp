@@ -1,7 +1,8 @@
 // Operations of a workload: messages and streams by name, handlers, publications.
 
+#include "services/delivery/byte_streams.hpp"
 #include "sim/workload_operations_impl.hpp"
-#include "stack/byte_streams.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim::operation {
 
@@ -33,7 +34,7 @@ std::string submit(Workload& w, std::size_t node, base::Rng& rng) {
     if (rng.chance(0.3)) letter.options.ordering = delivery::Ordering::lane;
     const std::size_t count = rng.chance(0.2) ? 2 + rng.index(12) : 1;
     for (std::size_t i = 0; i < count; ++i) {
-        const auto id = w.stack(node).submit(
+        const auto id = w.stack(node).services()->delivery.submit(
             {{letter.name}, letter.kind, pattern_bytes(letter.pattern, letter.size), letter.options, {}}, w.now());
         if (!id) return "is refused: " + std::string(delivery::name(id.error()));
         w.judge().submitted(w.life(node), w.world().id(node), *id, letter, w.now());
@@ -50,11 +51,12 @@ std::string open_stream(Workload& w, std::size_t node, base::Rng& rng) {
     letter.name = w.random_name(node, rng);
     letter.kind = MessageKind::stream;
     letter.options.deadline = rng.between(300ms, 8s);
-    const auto id = w.stack(node).submit({{letter.name}, letter.kind, {}, letter.options, {}}, w.now());
+    const auto id =
+        w.stack(node).services()->delivery.submit({{letter.name}, letter.kind, {}, letter.options, {}}, w.now());
     if (!id) return "is refused: " + std::string(delivery::name(id.error()));
     w.judge().submitted(w.life(node), w.world().id(node), *id, letter, w.now());
     const std::uint64_t number = mix(word_of(w.world().id(node)), mix(id->incarnation.value, id->sequence.value));
-    w.open_pipe(node, stack::ByteStreams::ref_of(id->sequence), number, true);
+    w.open_pipe(node, services::ByteStreams::ref_of(id->sequence), number, true);
     return "to " + letter.name;
 }
 
@@ -63,7 +65,7 @@ std::string reset_stream(Workload& w, std::size_t node, base::Rng& rng) {
     if (streams.empty()) return "";
     const auto chosen = std::next(streams.begin(), static_cast<std::ptrdiff_t>(rng.index(streams.size())));
     chosen->second.cut = true;
-    w.stack(node).reset(chosen->first, 9, w.now());
+    w.stack(node).services()->streams.reset(chosen->first, 9, w.now());
     return std::to_string(chosen->first.value);
 }
 
@@ -72,7 +74,7 @@ std::string cancel(Workload& w, std::size_t node, base::Rng& rng) {
     if (messages.empty()) return "";
     const std::size_t recent = std::min<std::size_t>(messages.size(), 5);
     const auto message = messages[messages.size() - 1 - rng.index(recent)];
-    w.stack(node).cancel(message, w.now());
+    w.stack(node).services()->delivery.cancel(message, w.now());
     return "message " + std::to_string(message.value);
 }
 
@@ -83,7 +85,7 @@ std::string serve(Workload& w, std::size_t node, base::Rng& rng) {
     service.queue_max = rng.index(8);
     if (rng.chance(0.2)) service.payload_max = rng.index(2000);
     if (rng.chance(0.2)) service.reply_max = 1000;
-    if (w.stack(node).serve(name, service, w.now()) != base::Admitted::yes) return "is refused";
+    if (w.stack(node).services()->delivery.serve(name, service, w.now()) != base::Admitted::yes) return "is refused";
     w.app(node).services.insert(name);
     return "'" + name + "', " + std::to_string(service.concurrency) + " at once";
 }
@@ -94,14 +96,14 @@ std::string stop_serving(Workload& w, std::size_t node, base::Rng& rng) {
     const auto chosen = std::next(services.begin(), static_cast<std::ptrdiff_t>(rng.index(services.size())));
     const std::string name = *chosen;
     services.erase(chosen);
-    w.stack(node).stop_serving(name, w.now());
+    w.stack(node).services()->delivery.stop_serving(name, w.now());
     return "'" + name + "'";
 }
 
 std::string publish(Workload& w, std::size_t node, base::Rng& rng) {
     const std::size_t size = 1 + (rng.chance(0.1) ? 60'000 + rng.index(100'000) : rng.index(3000));
     const std::uint64_t content = w.new_content();
-    const auto what = w.stack(node).publish(pattern_bytes(content, size), w.now());
+    const auto what = w.stack(node).services()->publications.publish(pattern_bytes(content, size), w.now());
     if (!what) return "is refused: " + std::string(delivery::name(what.error()));
     w.note_published(w.world().id(node), what->number, content, size);
     return std::to_string(size) + " bytes";

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/workload_operations_impl.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim {
 
@@ -23,7 +24,7 @@ void Workload::start(std::size_t node) {
     own.app = {};
     own.paused = false;
     world_.start(node);
-    if (stack(node).serve("", delivery::Service{}, now()) != base::Admitted::yes)
+    if (stack(node).services()->delivery.serve("", delivery::Service{}, now()) != base::Admitted::yes)
         judge_.find(to_text(life(node)) + " may not serve");
     own.app.services.insert("");
     keep_files(node);
@@ -71,15 +72,16 @@ void Workload::turn_links() {
 
 // What io/host does about once a minute is done more often here, because runs are short.
 void Workload::keep_files(std::size_t node) {
-    if (!members_[node].is_disk_full) members_[node].disk = stack(node).node().known_peers(now());
+    if (!members_[node].is_disk_full) members_[node].disk = stack(node).known_peers(now());
     later(kFilesEvery, node, [this, node] { keep_files(node); });
 }
 
 void Workload::renew_ticket(std::size_t node) {
     members_[node].serial = new_serial();
     const base::Bytes ticket = ticket_of(world_.id(node), members_[node].serial, wire::AdmissionUse::member);
-    const auto status = members_[node].serial % 2 == 0 ? stack(node).set_admission(authority_.id(), ticket, now())
-                                                       : stack(node).take_ticket(*wire::open_ticket(ticket), now());
+    const auto status = members_[node].serial % 2 == 0
+                            ? stack(node).services()->admission.set_admission(authority_.id(), ticket, now())
+                            : stack(node).services()->admission.take_ticket(*wire::open_ticket(ticket), now());
     if (!status) judge_.find(to_text(life(node)) + " does not take its new ticket: " + status.error().message);
 }
 

@@ -37,7 +37,7 @@ struct Pipe {
     [[nodiscard]] bool is_whole() const { return finished_saying && finished_hearing; }
 };
 
-// What the application of one life has under way.
+// What the application of one incarnation has under way.
 struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
@@ -55,7 +55,7 @@ struct Member {
     bool is_fixed = false;  // Keeps its address: where the others begin to look.
     std::uint32_t lives = 0;
     std::uint64_t serial = 0;  // Of its ticket.
-    node::KnownPeers disk;     // What its next life begins with.
+    node::KnownPeers disk;     // What its next incarnation begins with.
     bool is_disk_full = false;
     bool paused = false;
     bool lacks_udp = false;  // Its network lets nothing through but to relays.
@@ -148,7 +148,7 @@ private:
     void hear(std::size_t node, const node::TopicReceived& received);
     void hear(std::size_t node, const quic::Event& event);
     void handle(std::size_t node, const delivery::Handle& handle);
-    void answer(std::size_t node, const delivery::Handle& handle, delivery::Verdict verdict);
+    void answer(std::size_t node, const delivery::Handle& handle, delivery::Disposition verdict);
     void on_flow(std::size_t node, const quic::StreamData& data);
     void greet(std::size_t node, const quic::Connected& connected);
 

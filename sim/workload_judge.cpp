@@ -147,18 +147,18 @@ void WorkloadJudge::handled(const Life& by, const delivery::Handle& handle) {
     last = std::max(last, handle.message.sequence.value);
 }
 
-void WorkloadJudge::answered(const Life& by, const delivery::Handle& handle, delivery::Verdict verdict,
+void WorkloadJudge::answered(const Life& by, const delivery::Handle& handle, delivery::Disposition verdict,
                              base::TimePoint now) {
     const auto found = sent_.find({handle.from, handle.message});
     if (found == sent_.end()) return;
-    if (verdict == delivery::Verdict::done) {
+    if (verdict == delivery::Disposition::done) {
         found->second.done = true;
         found->second.done_by = by;
         found->second.done_at = now;
     }
-    if (verdict == delivery::Verdict::failed) found->second.failed = true;
+    if (verdict == delivery::Disposition::failed) found->second.failed = true;
     // It did not handle it: another may.
-    if (verdict == delivery::Verdict::refused) found->second.handled_by.erase(by);
+    if (verdict == delivery::Disposition::refused) found->second.handled_by.erase(by);
 }
 
 void WorkloadJudge::finished(const Life& from, const delivery::Finished& end_, base::TimePoint now) {

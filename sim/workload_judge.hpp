@@ -8,7 +8,8 @@
 //     it before it is gone.
 //  2. A message that ended `acknowledged` was handled, and its handler said so. One that is said not to have been
 //     handled was not, and will not be.
-//  3. No life of a receiver is handed a message twice, and one that is not idempotent is handled by one life at most.
+//  3. No life of a receiver is handed a message twice, and one that is not idempotent is handled by one incarnation at
+//     most.
 //  4. Ordered messages of one life of a sender to one name are handed to a life of a receiver in order.
 //  5. What arrives is what was sent: contents are patterns of their number.
 //  6. Once all is well, a sender learns within kTellMax that its message was handled, as long as the receiver lives.
@@ -71,7 +72,7 @@ public:
     void submitted(const Life& from, const base::EndpointId& id, const delivery::MessageId& message, Letter letter,
                    base::TimePoint now);
     void handled(const Life& by, const delivery::Handle& handle);
-    void answered(const Life& by, const delivery::Handle& handle, delivery::Verdict verdict, base::TimePoint now);
+    void answered(const Life& by, const delivery::Handle& handle, delivery::Disposition verdict, base::TimePoint now);
     void finished(const Life& from, const delivery::Finished& end, base::TimePoint now);
 
     // No fault is at work any more, and all have found each other again (rule 6).

@@ -8,9 +8,9 @@ namespace grapevine::sim {
 namespace {
 
 using namespace std::chrono_literals;
+using delivery::Disposition;
 using delivery::Ending;
 using delivery::Handled;
-using delivery::Verdict;
 
 const Life kSender{0, 1};
 const Life kReceiver{1, 1};
@@ -42,7 +42,7 @@ protected:
     }
     void handled(std::uint64_t sequence, const Life& by = kReceiver) {
         judge_.handled(by, handle(sequence));
-        judge_.answered(by, handle(sequence), Verdict::done, at(1s));
+        judge_.answered(by, handle(sequence), Disposition::done, at(1s));
     }
     void end(std::uint64_t sequence, Ending ending, Handled handled, base::Duration when = 1s) {
         const bool replied = ending == Ending::acknowledged;

@@ -4,6 +4,7 @@
 
 #include "base/units.hpp"
 #include "sim/workload_operations_impl.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::sim::operation {
 
@@ -18,7 +19,7 @@ constexpr base::Duration kPingDeadline = 5s;  // As stack.hpp says.
 std::string ask(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string name = w.random_name(node, rng);
     const base::TimePoint deadline = w.now() + rng.between(50ms, 6s);
-    const auto question = w.stack(node).ask(name, deadline, w.now());
+    const auto question = w.stack(node).services()->lookup.ask(name, deadline, w.now());
     w.judge().begin(Promise::question, w.life(node), question.value, deadline, name);
     return name;
 }
@@ -51,32 +52,32 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
         expect(row.mesh == w.member(node).mesh, "its directory holds a node of another mesh");
     for (const auto& row : stack.neighbors(now))
         expect(row.id != stack.id(), "it is its own neighbour");
-    for (const auto& row : stack.node().watched(w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1", now))
+    for (const auto& row : stack.services()->watch.watched(w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1", now))
         expect(row.mesh != w.member(node).mesh, "it watches its own mesh as another one");
     const std::vector<std::string> meshes = w.meshes();
     const bool was_attacked = w.world().size() > w.size();  // Anybody may found a mesh in an open fabric.
-    for (const std::string& mesh : stack.node().known_meshes())
+    for (const std::string& mesh : stack.services()->watch.known_meshes())
         expect(was_attacked || std::find(meshes.begin(), meshes.end(), mesh) != meshes.end(),
                "it knows a mesh that there is not");
-    for (const auto& known : stack.node().known_peers(now).members)
+    for (const auto& known : stack.known_peers(now).members)
         expect(known.addr.id != stack.id(), "it keeps itself among the peers to look for");
     for (const auto& seed : stack.seeds(now))
         expect(seed.id != stack.id(), "it is its own seed");
     for (const auto& id : stack.cut_off(now))
         expect(id != stack.id(), "it cannot reach itself");
     (void)stack.turned_away();
-    (void)stack.node().overload(now);
+    (void)stack.node().health().overload(now);
     expect(stack.node().members_of_type("gateway") <= rows.size(), "it has more gateways than members");
     expect(!stack.has_neighbor() || !stack.neighbors(now).empty(), "it has a neighbour that it does not list");
-    expect(!stack.twin(now), "it takes somebody for another node with its key");
+    expect(!stack.duplicate_key(now), "it takes somebody for another node with its key");
     (void)stack.node().lost_members(now);
     (void)stack.why(w.random_name(node, rng), now);
-    (void)stack.node().meshes(now);
-    (void)stack.node().cache(now);
-    (void)stack.node().watch_sources();
-    expect(!stack.figures().empty() && !stack.metrics(now).empty(), "it has no figures");
+    (void)stack.services()->lookup.meshes(now);
+    (void)stack.services()->lookup.cache(now);
+    (void)stack.services()->watch.sources();
+    expect(!stack.named_counters().empty() && !stack.metrics(now).empty(), "it has no figures");
     // Attackers make true alarms about their connections; the world judges all others.
-    expect(was_attacked || stack.leak_limits().broken() == 0, "a law of its ledger is broken");
+    expect(was_attacked || stack.leak_limits().broken() == 0, "an invariant of its ledger is broken");
     expect(w.world().figure(node, "delivery.handed_over") == w.app(node).handed,
            "its counters say that its handlers were given something else than they were");
     return std::to_string(rows.size()) + " members";
@@ -85,7 +86,8 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
 std::string watch(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string mesh = rng.chance(0.1) ? "mesh9" : w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1";
     const bool list = rng.chance(0.3);
-    const auto status = list ? w.stack(node).watch_meshes(w.now()) : w.stack(node).watch(mesh, w.now());
+    const auto status = list ? w.stack(node).services()->watch.watch_meshes(w.now())
+                             : w.stack(node).services()->watch.watch(mesh, w.now());
     if (!status) w.judge().find(to_text(w.life(node)) + " may not watch " + mesh + ": " + status.error().message);
     return list ? "the list of meshes" : mesh;
 }
@@ -94,9 +96,9 @@ std::string unwatch(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string mesh = w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1";
     const bool list = rng.chance(0.3);
     if (list)
-        w.stack(node).unwatch_meshes(w.now());
+        w.stack(node).services()->watch.unwatch_meshes(w.now());
     else
-        w.stack(node).unwatch(mesh, w.now());
+        w.stack(node).services()->watch.unwatch(mesh, w.now());
     return list ? "the list of meshes" : mesh;
 }
 
@@ -118,8 +120,9 @@ std::string revoke(Workload& w, std::size_t node, base::Rng&) {
     if (w.member(node).mesh != "mesh2") return "";
     const std::uint64_t old = w.member(node).serial;
     w.renew_ticket(node);
-    w.stack(node).take_revocations(w.revocations(old), w.now());
-    if (w.stack(node).node().revocations_version() == 0 || w.stack(node).node().authority() != w.authority())
+    w.stack(node).services()->admission.take_revocations(w.revocations(old), w.now());
+    if (w.stack(node).services()->admission.revocations_version() == 0 ||
+        w.stack(node).services()->admission.authority() != w.authority())
         w.judge().find(to_text(w.life(node)) + " did not take a list of revocations");
     return "serial " + std::to_string(old);
 }
@@ -131,12 +134,16 @@ std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
     const auto expect = [&w, node](bool holds, std::string_view what) {
         if (!holds) w.judge().find(to_text(w.life(node)) + ": " + std::string(what));
     };
-    expect(w.stack(node).trust(second, w.now()).has_value(), "it may not trust a second authority");
-    expect(w.stack(node).node().admission().second_authority == second, "it does not tell of its second authority");
-    expect(w.stack(node).node().members_by(second).empty(), "somebody is admitted by who signed nothing");
+    expect(w.stack(node).services()->admission.trust(second, w.now()).has_value(),
+           "it may not trust a second authority");
+    expect(w.stack(node).services()->admission.view().second_authority == second,
+           "it does not tell of its second authority");
+    expect(w.stack(node).services()->admission.members_by(second).empty(),
+           "somebody is admitted by who signed nothing");
     w.later(rng.between(100ms, 10s), node, [&w, node, second, expect] {
-        expect(w.stack(node).distrust(second, w.now()).has_value(), "it may not distrust its second authority");
-        expect(!w.stack(node).node().admission().second_authority, "it still trusts its second authority");
+        expect(w.stack(node).services()->admission.distrust(second, w.now()).has_value(),
+               "it may not distrust its second authority");
+        expect(!w.stack(node).services()->admission.view().second_authority, "it still trusts its second authority");
     });
     return "a second authority";
 }

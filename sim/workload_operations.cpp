@@ -12,36 +12,38 @@ namespace grapevine::sim {
 namespace {
 
 constexpr std::array kOperations{
-    Operation{"submit", 40, operation::submit, "Stack::submit Node::send Node::request"},
-    Operation{"open_stream", 8, operation::open_stream,
-              "Stack::write(ByteStreamRef) Stack::consume(ByteStreamRef) Node::open_stream"},
-    Operation{"reset_stream", 2, operation::reset_stream, "Stack::reset"},
-    Operation{"cancel", 3, operation::cancel, "Stack::cancel"},
-    Operation{"serve", 3, operation::serve, "Stack::serve Stack::answer Node::serve Node::serve_streams"},
-    Operation{"stop_serving", 2, operation::stop_serving, "Stack::stop_serving"},
-    Operation{"publish", 6, operation::publish,
-              "Stack::publish Node::publish Node::on_publication Node::on_missed_publication Node::on_publish_room"},
-    Operation{"ask", 6, operation::ask, "Stack::ask"},
+    Operation{"submit", 40, operation::submit, "Delivery::submit Node::send Node::request"},
+    Operation{"open_stream", 8, operation::open_stream, "Carriers::write Carriers::consume Node::open_stream"},
+    Operation{"reset_stream", 2, operation::reset_stream, "Carriers::reset"},
+    Operation{"cancel", 3, operation::cancel, "Delivery::cancel"},
+    Operation{"serve", 3, operation::serve, "Delivery::serve Delivery::answer Node::serve Node::serve_streams"},
+    Operation{"stop_serving", 2, operation::stop_serving, "Delivery::stop_serving"},
+    Operation{
+        "publish", 6, operation::publish,
+        "Publications::publish Node::publish Node::on_publication Node::on_missed_publication Node::on_publish_room"},
+    Operation{"ask", 6, operation::ask, "Lookup::ask"},
     Operation{"ping", 5, operation::ping, "Stack::ping Node::ping"},
-    Operation{"look", 4, operation::look,
-              "Stack::node Stack::neighbors "
-              "Stack::why Stack::cut_off Stack::id Stack::failing Stack::missed_fabric_seeds "
-              "Stack::figures Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::turned_away Stack::seeds "
-              "Stack::twin "
-              "Node::name Node::directory Node::resolve Node::why_not Node::watched "
-              "Node::meshes Node::mesh_sources Endpoint::id"},
-    Operation{"watch", 3, operation::watch, "Stack::watch Stack::watch_meshes Node::watch_mesh Node::watch_meshes"},
+    Operation{
+        "look", 4, operation::look,
+        "Stack::node Stack::services Stack::known_peers Stack::neighbors "
+        "Stack::why Stack::cut_off Stack::id Delivery::failing Stack::missed_fabric_seeds "
+        "Stack::named_counters Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::turned_away Stack::seeds "
+        "Stack::duplicate_key Lookup::meshes Lookup::cache Lookup::known_gateways Watch::watched "
+        "Node::name Node::directory Node::resolve Node::why_not Node::watched "
+        "Node::meshes Node::mesh_sources Endpoint::id"},
+    Operation{"watch", 3, operation::watch, "Watch::watch Watch::watch_meshes Node::watch_mesh Node::watch_meshes"},
     Operation{"unwatch", 2, operation::unwatch,
-              "Stack::unwatch Stack::unwatch_meshes Node::unwatch_mesh Node::unwatch_meshes"},
+              "Watch::unwatch Watch::unwatch_meshes Node::unwatch_mesh Node::unwatch_meshes"},
     Operation{"set_load", 3, operation::set_load, "Stack::set_load"},
-    Operation{"renew_ticket", 2, operation::renew_ticket, "Stack::set_admission Stack::take_ticket Node::admit"},
-    Operation{"trust", 2, operation::trust, "Stack::trust Stack::distrust Node::trust Node::distrust"},
-    Operation{"revoke", 2, operation::revoke, "Stack::take_revocations Node::revoke"},
+    Operation{"renew_ticket", 2, operation::renew_ticket,
+              "Admission::set_admission Admission::take_ticket Node::admit"},
+    Operation{"trust", 2, operation::trust, "Admission::trust Admission::distrust Node::trust Node::distrust"},
+    Operation{"revoke", 2, operation::revoke, "Admission::take_revocations Node::revoke"},
     Operation{"join_topic", 5, operation::join_topic, "Stack::join_topic Endpoint::join"},
     Operation{"leave_topic", 2, operation::leave_topic, "Stack::leave_topic Endpoint::leave"},
     Operation{"broadcast", 6, operation::broadcast, "Stack::broadcast Endpoint::broadcast"},
     Operation{"connect", 4, operation::connect,
-              "Stack::connect Stack::open_stream Stack::write(ConnectionRef) Stack::consume(ConnectionRef) "
+              "Stack::connect Stack::open_stream Stack::write Stack::consume "
               "Endpoint::connect Endpoint::serve Endpoint::open_bidirectional Endpoint::open_unidirectional "
               "Endpoint::write"},
     Operation{"send_datagram", 2, operation::send_datagram,
@@ -70,7 +72,10 @@ constexpr std::array kOtherwise{
             "Stack::leak_limits, which compares the two; the world, when a process ends"},
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
-    Covered{"Stack::on_relay_up", "sim/reach_test.cpp: only there do nodes have connections to relays"},
+    Covered{"Stack::add_service", "src/stack/added_service_test.cpp"},
+    Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
+    Covered{"Admission::admits_to_relay Stack::on_relay_up",
+            "sim/reach_test.cpp: only there do nodes have connections to relays"},
     Covered{"Stack::discover_address", "tests/nat_relay_test.py"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "

@@ -23,6 +23,10 @@ list(FILTER TESTS EXCLUDE REGEX "_testing\\.cpp$")
 foreach(source IN LISTS TESTS)
     cmake_path(GET source STEM stem)
     string(REGEX REPLACE "_test$" "" name "${stem}")
+    if(name STREQUAL "guest")  # It loads the library that users get.
+        grapevine_test(tests_guest "${source}" LABELS process LINK grapevine)
+        continue()
+    endif()
     grapevine_test(tests_${name} "${source};${support}" LABELS process TIMEOUT 600
         LINK grapevine_tools)
     if(TARGET tests_${name}_test)

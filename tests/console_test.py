@@ -244,7 +244,7 @@ def changes_come_as_they_happen(home):
             assert spawned["id"] in seen
         with live(console, 1) as sock:
             text = sock.makefile()
-            assert any(line.startswith("event: reset") for line in text), "a version of another life"
+            assert any(line.startswith("event: reset") for line in text), "a version of another incarnation"
         assert up.end() == 0
 
 

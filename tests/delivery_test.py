@@ -148,7 +148,7 @@ def the_figures_and_the_ledger_agree(meshes):
     figures = status["figures"]
     assert figures["delivery.ended.acknowledged"] > 10 and figures["delivery.waiting"] == 0, figures
     assert figures["delivery.ended.no_such_node"] == 2 and figures["delivery.ended.unknown_mesh"] == 1, figures
-    assert figures["ledger.laws_broken_ever"] == 0, figures
+    assert figures["ledger.invariants_broken_ever"] == 0, figures
 
 
 def deliveries(home):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The ledger of real nodes: it agrees with the kernel, before and after churn; laws, log filter and log lines."""
+"""The ledger of real nodes: it agrees with the kernel, before and after churn; invariants, log filter and log lines."""
 
 import json
 import os
@@ -14,7 +14,7 @@ import cli_support as cli
 PER_MESH = "broker=3,gateway=3,compute=3"
 KINDS = {"connection", "stream", "gossip_link", "directory_entry", "timer", "watch", "descriptor", "socket", "thread",
          "control_client", "data_dir", "node"}
-ROW = {"kind", "born", "ended", "alive", "peak", "oldest_ms", "limit", "oldest_limit_ms", "law", "state"}
+ROW = {"kind", "born", "ended", "alive", "peak", "oldest_ms", "limit", "oldest_limit_ms", "invariant", "state"}
 
 
 class Control:
@@ -73,13 +73,13 @@ def compare(node):
     return seen["rows"], seen["answer"]
 
 
-def check_laws(node, rows, answer):
+def check_invariants(node, rows, answer):
     for row in rows.values():
         assert set(row) == ROW, row
         assert row["born"] - row["ended"] == row["alive"] <= row["peak"] <= row["born"], row
         assert (row["oldest_ms"] is None) == (row["alive"] == 0), row
     assert KINDS <= set(rows), rows.keys()
-    assert answer["laws_broken"] == answer["laws_broken_ever"] == 0, (node["name"], answer)
+    assert answer["invariants_broken"] == answer["invariants_broken_ever"] == 0, (node["name"], answer)
     assert rows["thread"]["alive"] == 1 and rows["data_dir"]["alive"] == 1 and rows["node"]["alive"] == 1
     assert rows["control_client"]["alive"] >= 1 and rows["connection"]["alive"] >= 1
 
@@ -89,7 +89,7 @@ def check_all(nodes):
     figures = {}
     for node in nodes:
         rows, answer = compare(node)
-        check_laws(node, rows, answer)
+        check_invariants(node, rows, answer)
         passing = rows["control_client"]["alive"] + rows["export_connection"]["alive"]
         figures[node["name"]] = {kind: rows[kind]["alive"] - passing for kind in ("descriptor", "socket", "watch")}
     return figures
@@ -158,14 +158,14 @@ def the_command_shows_it(home):
                      "127.0.0.1:0") as node:
         node.event("ready")
         code, out, err = cli.run(home, "ledger", "--data-dir", home / "d")
-        assert code == 0 and "every law is kept" in out and "BROKEN" not in out, (code, out, err)
+        assert code == 0 and "every invariant is kept" in out and "BROKEN" not in out, (code, out, err)
         for word in ("KIND", "BORN", "ENDED", "ALIVE", "OLDEST", "PEAK", "LIMIT", "LAW", "STATE", *KINDS):
             assert word in out, (word, out)
         code, out, err = cli.run(home, "ledger", "--json", "--data-dir", home / "d")
         assert code == 0 and json.loads(out)["ok"] is True, (code, out, err)
         with cli.Program(home, "ledger", "--json", "--watch", "--data-dir", home / "d") as watch:
             for _ in range(2):
-                assert json.loads(watch.line())["laws_broken"] == 0
+                assert json.loads(watch.line())["invariants_broken"] == 0
             assert watch.end(signal.SIGINT) == 0
     code, _, err = cli.run(home, "ledger", "--data-dir", home / "d")
     assert code == 4, (code, err)
@@ -221,7 +221,7 @@ def an_exporters_connection_is_counted(home):
             node = {"name": name, "pid": program.proc.pid, "data_dir": home / "d"}
             cli.wait_until(lambda: compare(node)[0]["export_connection"]["alive"] > 0, 10, "spans are being sent")
             rows, answer = compare(node)
-            assert answer["laws_broken_ever"] == 0 and rows["export_connection"]["alive"] <= 3, rows
+            assert answer["invariants_broken_ever"] == 0 and rows["export_connection"]["alive"] <= 3, rows
 
 
 if __name__ == "__main__":

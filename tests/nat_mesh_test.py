@@ -56,13 +56,13 @@ def everybody_reaches_everybody(_):
                                     mute="no-udp") as (_, nodes, _):
         for one, other in itertools.permutations(nodes.values(), 2):
             send(one, other)
-        cli.wait_until(lambda: "relay" not in way(nodes["cone"], nodes["other"]), SECONDS, "a direct way is found")
+        cli.wait_until(lambda: "relay" not in way(nodes["cone"], nodes["other"]), SECONDS, "a direct path is found")
         assert "relay http://" in way(nodes["cone"], nodes["mute"]), way(nodes["cone"], nodes["mute"])
 
 
 def becomes_direct(one, other, seconds):
     with contextlib.suppress(AssertionError):
-        cli.wait_until(lambda: "relay" not in (way(one, other) or "relay"), seconds, "a direct way is found")
+        cli.wait_until(lambda: "relay" not in (way(one, other) or "relay"), seconds, "a direct path is found")
         return True
     return False
 
@@ -178,11 +178,11 @@ def a_way_that_is_cut_is_replaced_and_comes_back(_):
     with nat_lab.Lab() as lab, mesh(lab, one="port-restricted", other="address-restricted") as (_, nodes, sites):
         one, other = nodes["one"], nodes["other"]
         send(one, other)
-        cli.wait_until(lambda: "relay" not in way(one, other), SECONDS, "a direct way is found")
+        cli.wait_until(lambda: "relay" not in way(one, other), SECONDS, "a direct path is found")
         sites["one"].renumber()
         send(one, other)
         send(other, one)
-        cli.wait_until(lambda: "relay" not in way(one, other), 2 * SECONDS, "a direct way is found again")
+        cli.wait_until(lambda: "relay" not in way(one, other), 2 * SECONDS, "a direct path is found again")
 
 
 def digest_of(node):

@@ -95,7 +95,7 @@ def a_device_that_drops_large_packets_makes_nothing_spin(_):
                       first.ticket).wait_ready()
         cli.wait_until(lambda: first.answer("request", second.name, "0" * 60_000), SECONDS, "it is answered", 200)
         figures = first.answer("status")["figures"]
-        assert figures["udp.dropped_queue"] > 0 and figures["udp.trains_deferred"] == 0, figures
+        assert figures["udp.dropped_queue"] > 0 and figures["udp.gso_batches_deferred"] == 0, figures
 
 
 def messages_that_fail_between_meshes_are_an_issue(_):

@@ -1,5 +1,5 @@
 """Builds the network of a case of `grapevine sim reach` in the NAT lab, with real nodes. sim/reach_case.hpp describes the
-features, and sim/reach_trial.hpp the laws."""
+features, and sim/reach_trial.hpp the invariants."""
 
 import concurrent.futures
 import json
@@ -214,15 +214,15 @@ class Network:
         return "\n".join(why + [f"{role}, {issue}" for role, node in self.nodes.items() for issue in node.issues()])
 
     def judge(self, expected):
-        """What breaks a law, and how long each direction took."""
+        """What breaks an invariant, and how long each direction took."""
         def direction(one, other):
             took = self.gets_through(one, other, THROUGH_WITHIN * cli.SLOW if expected[one] else NAMED_WITHIN)
             said = "" if took else self.said(one, other)
             if not took and expected[one]:
-                return f"law 1: {one} gets nothing through\n{said}", None
+                return f"invariant 1: {one} gets nothing through\n{said}", None
             is_false = any(cause in said and cause not in expected["causes"] for cause in SPECIFIC_CAUSES)
             if not took and (is_false or not any(cause in said for cause in expected["causes"])):
-                return f"law 2: {one} gets nothing through, and the true cause is not named\n{said}", None
+                return f"invariant 2: {one} gets nothing through, and the true cause is not named\n{said}", None
             return None, took
         with concurrent.futures.ThreadPoolExecutor() as pool:
             results = list(pool.map(direction, "ab", "ba"))

@@ -179,9 +179,9 @@ grapevine::Handler take_orders(grapevine::Node& node) {
             to, kOpenDeadline, std::make_unique<Sender>(node.loop(), std::move(order)),
             [answer](const grapevine::Delivery& delivery) {
                 const bool is_open = delivery.ending == grapevine::Delivery::Ending::acknowledged;
-                answer({is_open ? grapevine::Answer::Verdict::done : grapevine::Answer::Verdict::failed, {}});
+                answer({is_open ? grapevine::Answer::Disposition::done : grapevine::Answer::Disposition::failed, {}});
             });
-        if (!opened) answer({grapevine::Answer::Verdict::failed, {}});
+        if (!opened) answer({grapevine::Answer::Disposition::failed, {}});
     };
 }
 

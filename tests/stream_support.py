@@ -93,7 +93,7 @@ def nothing(_):
 
 
 def cut_way(streaming):
-    """The direct way is cut for some seconds."""
+    """The direct path is cut for some seconds."""
     hosts = streaming.sender.host, streaming.receiver.host
     streaming.lab.cut(*hosts)
     time.sleep(CUT_SECONDS)

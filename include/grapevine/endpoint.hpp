@@ -86,7 +86,7 @@ struct EndpointOptions {
     std::filesystem::path key_file{};  ///< Read, or minted 0600 when absent. Empty: a fresh key in memory only.
     std::vector<std::string> alpns{};  ///< Served besides gossip, by preference: up to 7, each 1 to 31 bytes.
     /// Relays ("https://relay.example/"), of which the nearest is kept connected: others reach this endpoint through it
-    /// where no direct way leads to it. Its ticket has one of them.
+    /// where no direct path leads to it. Its ticket has one of them.
     std::vector<std::string> relays{};
     /// PEM file with the authorities that may certify relays, in place of the system's.
     std::filesystem::path relay_ca{};

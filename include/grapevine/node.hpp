@@ -38,7 +38,9 @@ struct NodeOptions {
     /// where no direct path leads to it. None: one that the mesh uses, if there is any.
     std::vector<std::string> relays{};
     std::filesystem::path relay_ca{};  ///< As EndpointOptions::relay_ca.
-    bool serve_relay = false;  ///< Be a relay for others, over TCP at the same port; for a node that everybody reaches.
+    /// Be a relay for others, over TCP at the same port; for a node that everybody reaches. Each client takes one file
+    /// descriptor, and the library does not raise the limit of its process.
+    bool serve_relay = false;
     /// Identity, control socket, lock, and what finds the mesh again after a restart: ports and peers. Made 0700.
     /// Empty: nothing is kept.
     std::filesystem::path data_dir{};
@@ -63,8 +65,10 @@ struct NodeOptions {
     std::vector<std::string> tickets{};
     std::string revocations{};  ///< The mesh's list of revocations, as `grapevine mesh revoke` writes it; may be empty.
     std::chrono::milliseconds gossip_interval{2000};  ///< Least time between change-driven digests.
-    std::chrono::milliseconds staleness{30000};       ///< A node that is out of reach is dropped within this time.
-    std::uint32_t cpu_budget_millicores = 0;          ///< Stated in the digest; 0 states none.
+    /// For how long a member is kept that is out of reach, and that nobody has accused, as behind a partition. A member
+    /// that stops answering is dropped sooner: see `probe_interval`.
+    std::chrono::milliseconds staleness{30000};
+    std::uint32_t cpu_budget_millicores = 0;  ///< Stated in the digest; 0 states none.
     std::uint32_t memory_budget_kib = 0;
     /// For tests: this node's wall clock, as its telemetry and its digests show it, is so far ahead. Of what a node
     /// does, the expiry of tickets alone depends on it.
@@ -73,7 +77,14 @@ struct NodeOptions {
     /// packets, a wrong clock or a full disk (docs/control-socket.md).
     bool allow_faults = false;
     /// How often a quiet neighbour is probed: 1 to 15 s, and at most a third of `staleness`. An idle node's cost falls
-    /// in proportion. A silent death is noticed about one and a half intervals later, plus a second. Topics look for
+    /// in proportion.
+    ///
+    /// A member that stops answering is dropped by all within 1.5 intervals + M * (3.5 s + 2 lag), plus the time that
+    /// gossip takes. `lag` is how late the nodes' timers run, and M = min(8, 1 + lag / 50 ms). So with the default and
+    /// without overload that is 5 s. This holds if one of its neighbours survives and still hears others, and round
+    /// trips take less than 160 ms. docs/failure-detection.md has the other cases.
+    ///
+    /// Topics look for
     /// spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends after 30
     /// intervals, or after the peer's timeout if that is shorter.
     std::chrono::milliseconds probe_interval{1000};
@@ -197,7 +208,7 @@ struct DeliveryOptions {
 /// With its sender's id, it names a message for ever.
 struct MessageId {
     std::uint64_t incarnation = 0;  ///< One life of the sender's process, drawn at random when it starts.
-    std::uint64_t sequence = 0;     ///< Counts from 1 in each life.
+    std::uint64_t sequence = 0;     ///< Counts from 1 in each incarnation.
     friend auto operator<=>(const MessageId&, const MessageId&) = default;
 };
 
@@ -240,8 +251,8 @@ struct Incoming {
 };
 /// What a handler says of a message; `done` carries the reply to a request, the others a text for the sender.
 struct Answer {
-    enum class Verdict { done, failed, refused };
-    Verdict verdict = Verdict::done;
+    enum class Disposition { done, failed, refused };
+    Disposition verdict = Disposition::done;
     std::vector<std::uint8_t> payload{};
 };
 /// Answers an Incoming: once, at once or later, from any thread. What comes after the message's time, or after the node

@@ -41,23 +41,23 @@ TEST(BoundedQueue, NothingFitsALimitOfZero) {
 TEST(BoundedQueue, BehavesLikeAnUnboundedQueueThatIsCut) {
     EXPECT_TRUE(rc::check([](const std::vector<int>& operations) {
         BoundedQueue<int> queue(4);
-        std::deque<int> twin;
+        std::deque<int> duplicate;
         for (const int operation : operations) {
             if (operation % 3 == 0) {
                 const auto popped = queue.pop();
-                RC_ASSERT(popped.has_value() == !twin.empty());
-                if (popped) RC_ASSERT(*popped == twin.front());
-                if (popped) twin.pop_front();
+                RC_ASSERT(popped.has_value() == !duplicate.empty());
+                if (popped) RC_ASSERT(*popped == duplicate.front());
+                if (popped) duplicate.pop_front();
             } else if (operation % 3 == 1) {
-                const bool fits = twin.size() < 4;
+                const bool fits = duplicate.size() < 4;
                 RC_ASSERT((queue.push(operation) == Admitted::yes) == fits);
-                if (fits) twin.push_back(operation);
+                if (fits) duplicate.push_back(operation);
             } else {
                 queue.push_drop_oldest(operation);
-                twin.push_back(operation);
-                if (twin.size() > 4) twin.pop_front();
+                duplicate.push_back(operation);
+                if (duplicate.size() > 4) duplicate.pop_front();
             }
-            RC_ASSERT(std::deque<int>(queue.begin(), queue.end()) == twin);
+            RC_ASSERT(std::deque<int>(queue.begin(), queue.end()) == duplicate);
         }
     }));
 }

@@ -35,7 +35,8 @@ inline constexpr RateLimit kUnvalidatedHandshakes{200, kConnectionsMax};
 
 // Packets of dials to a host that has never answered, if a peer named it. One that is answered does not count.
 inline constexpr RateLimit kDialPackets{2, 24};
-inline constexpr std::size_t kHearsayPackets = 2;  // Of one dial to one network, if not even the peer itself named it.
+inline constexpr std::size_t kUnverifiedPackets =
+    2;  // Of one dial to one network, if not even the peer itself named it.
 
 // Requests of a host for a place in a gossip topic, and random walks that neighbours there hand on.
 inline constexpr RateLimit kJoins{5, 1024};

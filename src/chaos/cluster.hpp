@@ -35,7 +35,7 @@ struct Node {
 // A row of a node's directory.
 struct Member {
     std::string name;
-    std::uint64_t started = 0;           // Tells one life of the member from the next.
+    std::uint64_t started = 0;           // Tells one incarnation of the member from the next.
     std::vector<std::string> addresses;  // With relays, as URLs.
     bool is_suspected = false;
 };

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 
 namespace grapevine::apps {
 

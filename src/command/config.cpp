@@ -5,8 +5,8 @@
 
 #include <grapevine/node.hpp>
 
+#include "cli/json.hpp"
 #include "command/command.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "grapevine/node_main_settings.hpp"
 
 namespace grapevine::apps {

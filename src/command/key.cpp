@@ -1,8 +1,8 @@
 #include <filesystem>
 
 #include "base/ed25519.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/files/files.hpp"
 #include "io/files/key_file.hpp"
 

@@ -9,9 +9,9 @@
 #include <variant>
 #include <vector>
 
+#include "cli/version.hpp"
 #include "command/command.hpp"
 #include "command/shared/programs.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "io/files/fd.hpp"
 #include "io/log/stream_writer.hpp"
 

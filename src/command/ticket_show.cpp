@@ -1,8 +1,8 @@
 #include <utility>
 #include <variant>
 
+#include "cli/json.hpp"
 #include "command/command.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "wire/addr.hpp"
 
 namespace grapevine::apps {

@@ -1,4 +1,4 @@
-grapevine_layer(console DEPENDS io wire telemetry otlp EXTERNAL asio beast json sqlite zlib)
+grapevine_layer(console DEPENDS io wire telemetry otlp EXTERNAL json sqlite)
 
 # The schema of the API is built in, from the file that people read.
 set(openapi_source "${CMAKE_CURRENT_SOURCE_DIR}/openapi.json")

@@ -17,8 +17,8 @@ namespace json = boost::json;
 constexpr std::array kActions{NodeAction::stop, NodeAction::kill, NodeAction::restart, NodeAction::wedge,
                               NodeAction::resume};
 
-HttpResponse refuse(const BadBody& bad) {
-    return http_error(400, bad.message, bad.field);
+httpd::HttpResponse refuse(const BadBody& bad) {
+    return httpd::http_error(400, bad.message, bad.field);
 }
 
 std::string text_of(const json::object& detail, std::string_view name) {
@@ -33,8 +33,8 @@ std::optional<NodeAction> action_of(std::string_view word) {
 
 }  // namespace
 
-std::vector<HttpRoute> Actions::routes() {
-    using Request = const HttpRequest&;
+std::vector<httpd::HttpRoute> Actions::routes() {
+    using Request = const httpd::HttpRequest&;
     return {{"POST", "/api/spawn", [this](Request request) { return spawn(request); }},
             {"POST", "/api/bootstrap", [this](Request request) { return bootstrap(request); }},
             {"POST", "/api/nodes/*", [this](Request request) { return act(request); }},
@@ -43,28 +43,28 @@ std::vector<HttpRoute> Actions::routes() {
             {"POST", "/api/experiments/stop", [this](Request request) { return stop_experiment(request); }}};
 }
 
-HttpResponse Actions::begin(const HttpRequest& request, Intent intent, unsigned status,
-                            std::function<void(SupervisorClient::Done)> start) {
+httpd::HttpResponse Actions::begin(const httpd::HttpRequest& request, Intent intent, unsigned status,
+                                   std::function<void(SupervisorClient::Done)> start) {
     if (!supervisor_.present()) {
         const base::Error none{base::ErrorCode::not_found, "no supervisor: " + supervisor_.why_not()};
         audit_.add(moment_().wall, request.peer, intent.what, std::move(intent.detail), none.message);
-        return error_response(none);
+        return httpd::error_response(none);
     }
-    HttpResponse out;
+    httpd::HttpResponse out;
     out.later = [this, peer = request.peer, intent = std::move(intent), status,
-                 start = std::move(start)](HttpExchange exchange) {
+                 start = std::move(start)](httpd::HttpExchange exchange) {
         world_.on_note(
             {0, 0, "action", text_of(intent.detail, "node"), text_of(intent.detail, "mesh"), intent.words, {}},
             moment_());
         start([this, peer, intent, status, exchange](base::Result<json::object> answer) {
             audit_.add(moment_().wall, peer, intent.what, intent.detail, answer ? "done" : answer.error().message);
-            reply_(exchange, answer ? json_response(*answer, status) : error_response(answer.error()));
+            reply_(exchange, answer ? httpd::json_response(*answer, status) : httpd::error_response(answer.error()));
         });
     };
     return out;
 }
 
-HttpResponse Actions::spawn(const HttpRequest& request) {
+httpd::HttpResponse Actions::spawn(const httpd::HttpRequest& request) {
     auto intent = decode_spawn(request.body);
     if (!intent) return refuse(intent.error());
     json::object detail{{"mesh", intent->mesh},
@@ -80,7 +80,7 @@ HttpResponse Actions::spawn(const HttpRequest& request) {
                  });
 }
 
-HttpResponse Actions::bootstrap(const HttpRequest& request) {
+httpd::HttpResponse Actions::bootstrap(const httpd::HttpRequest& request) {
     auto meshes = decode_bootstrap(request.body);
     if (!meshes) return refuse(meshes.error());
     json::object detail;
@@ -100,13 +100,13 @@ HttpResponse Actions::bootstrap(const HttpRequest& request) {
 }
 
 // "ID/ACTION".
-HttpResponse Actions::act(const HttpRequest& request) {
+httpd::HttpResponse Actions::act(const httpd::HttpRequest& request) {
     const std::size_t slash = request.rest.find('/');
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));
     const auto action =
         slash == std::string::npos ? std::nullopt : action_of(std::string_view(request.rest).substr(slash + 1));
-    if (!action) return http_error(404, "no such path: /api/nodes/ID/ and stop, kill, restart, wedge or resume");
-    if (!id) return http_error(400, id.error().message, "id");
+    if (!action) return httpd::http_error(404, "no such path: /api/nodes/ID/ and stop, kill, restart, wedge or resume");
+    if (!id) return httpd::http_error(400, id.error().message, "id");
     if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
     const std::string word(name(*action));
     return begin(request, {word, word + " was asked for in the console", {{"node", id->hex()}}}, 200,
@@ -115,7 +115,7 @@ HttpResponse Actions::act(const HttpRequest& request) {
                  });
 }
 
-HttpResponse Actions::experiment(const HttpRequest& request) {
+httpd::HttpResponse Actions::experiment(const httpd::HttpRequest& request) {
     auto asked = decode_experiment(request.body);
     if (!asked) return refuse(asked.error());
     const std::string fault = text_of(*asked, "fault");
@@ -125,23 +125,23 @@ HttpResponse Actions::experiment(const HttpRequest& request) {
         [this, asked = *asked](SupervisorClient::Done done) { supervisor_.experiment(asked, std::move(done)); });
 }
 
-HttpResponse Actions::stop_experiment(const HttpRequest& request) {
+httpd::HttpResponse Actions::stop_experiment(const httpd::HttpRequest& request) {
     if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
     return begin(request, {"experiment-stop", "its end was asked for in the console", {}}, 200,
                  [this](SupervisorClient::Done done) { supervisor_.stop_experiment(std::move(done)); });
 }
 
 // Needs no supervisor: it changes what this console says, and nothing else.
-HttpResponse Actions::see(const HttpRequest& request) {
+httpd::HttpResponse Actions::see(const httpd::HttpRequest& request) {
     const auto alert = decode_seen(request.body);
     if (!alert) return refuse(alert.error());
     const bool known = world_.on_alert_seen(*alert, moment_());
     audit_.add(moment_().wall, request.peer, "seen", {{"alert", base::repaired_utf8(*alert)}},
                known ? "done" : "no such alert");
-    if (!known) return http_error(404, "alert: it is over, or never was", "alert");
-    HttpResponse out;
-    out.later = [this](HttpExchange exchange) {
-        reply_(exchange, json_response(json::object{{"seen", true}}));  // Which tells the browsers, too.
+    if (!known) return httpd::http_error(404, "alert: it is over, or never was", "alert");
+    httpd::HttpResponse out;
+    out.later = [this](httpd::HttpExchange exchange) {
+        reply_(exchange, httpd::json_response(json::object{{"seen", true}}));  // Which tells the browsers, too.
     };
     return out;
 }

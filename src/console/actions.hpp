@@ -11,13 +11,13 @@
 
 #include "base/result.hpp"
 #include "console/audit_log.hpp"
-#include "console/http/http_server.hpp"
 #include "console/supervisor_client.hpp"
 #include "console/world/world_input.hpp"
+#include "io/http/server/http_server.hpp"
 
 namespace grapevine::console {
 
-using Reply = std::function<void(HttpExchange exchange, HttpResponse response)>;
+using Reply = std::function<void(httpd::HttpExchange exchange, httpd::HttpResponse response)>;
 
 class Actions {
 public:
@@ -29,15 +29,15 @@ public:
     Actions& operator=(const Actions&) = delete;
 
     // POST /api/spawn, /api/bootstrap, /api/nodes/ID/ACTION, /api/alerts/seen, /api/experiments, /api/experiments/stop.
-    std::vector<HttpRoute> routes();
+    std::vector<httpd::HttpRoute> routes();
 
 private:
-    HttpResponse spawn(const HttpRequest& request);
-    HttpResponse bootstrap(const HttpRequest& request);
-    HttpResponse act(const HttpRequest& request);
-    HttpResponse see(const HttpRequest& request);
-    HttpResponse experiment(const HttpRequest& request);
-    HttpResponse stop_experiment(const HttpRequest& request);
+    httpd::HttpResponse spawn(const httpd::HttpRequest& request);
+    httpd::HttpResponse bootstrap(const httpd::HttpRequest& request);
+    httpd::HttpResponse act(const httpd::HttpRequest& request);
+    httpd::HttpResponse see(const httpd::HttpRequest& request);
+    httpd::HttpResponse experiment(const httpd::HttpRequest& request);
+    httpd::HttpResponse stop_experiment(const httpd::HttpRequest& request);
     // What was asked for: in words for the timeline, in detail for the audit log.
     struct Intent {
         std::string what;
@@ -45,8 +45,8 @@ private:
         boost::json::object detail;
     };
     // `start` hands over to the supervisor; what it answers is written down and sent with `status`.
-    HttpResponse begin(const HttpRequest& request, Intent intent, unsigned status,
-                       std::function<void(SupervisorClient::Done)> start);
+    httpd::HttpResponse begin(const httpd::HttpRequest& request, Intent intent, unsigned status,
+                              std::function<void(SupervisorClient::Done)> start);
 
     SupervisorClient& supervisor_;
     WorldInput& world_;

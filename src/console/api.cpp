@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::uint64_t kSecondsMax = 365ULL * 24 * 3600;
 
-HttpResponse respond(const Queries::Answer& answer) {
-    return answer ? json_response(*answer) : error_response(answer.error());
+httpd::HttpResponse respond(const Queries::Answer& answer) {
+    return answer ? httpd::json_response(*answer) : httpd::error_response(answer.error());
 }
 
 std::uint64_t seconds_before(base::WallTime now, std::uint64_t seconds) {
@@ -21,11 +21,11 @@ std::uint64_t seconds_before(base::WallTime now, std::uint64_t seconds) {
 
 }  // namespace
 
-std::vector<HttpRoute> Api::routes() {
-    using Request = const HttpRequest&;
+std::vector<httpd::HttpRoute> Api::routes() {
+    using Request = const httpd::HttpRequest&;
     return {
-        {"GET", "/healthz", [](Request) { return HttpResponse{200, "text/plain", "ok\n", {}}; }},
-        {"GET", "/api/status", [this](Request) { return json_response(status_()); }},
+        {"GET", "/healthz", [](Request) { return httpd::HttpResponse{200, "text/plain", "ok\n", {}}; }},
+        {"GET", "/api/status", [this](Request) { return httpd::json_response(status_()); }},
         {"GET", "/api/traces", [this](Request request) { return respond(traces(request)); }},
         {"GET", "/api/traces/*", [this](Request request) { return respond(queries_.trace(request.rest)); }},
         {"GET", "/api/boot/*", [this](Request request) { return respond(queries_.boot(request.rest)); }},
@@ -37,7 +37,7 @@ std::vector<HttpRoute> Api::routes() {
     };
 }
 
-Queries::Answer Api::traces(const HttpRequest& request) {
+Queries::Answer Api::traces(const httpd::HttpRequest& request) {
     const auto limit = request.number("limit", 20, 1, Queries::kRowsMax);
     const auto since = request.number("since_s", 0, 1, kSecondsMax);
     const auto duration = request.number("min_duration_us", 0, 0, UINT64_MAX / 1000);
@@ -54,13 +54,13 @@ Queries::Answer Api::traces(const HttpRequest& request) {
     return queries_.traces(filter);
 }
 
-Queries::Answer Api::spans(const HttpRequest& request) {
+Queries::Answer Api::spans(const httpd::HttpRequest& request) {
     const auto window = request.number("window_s", 300, 1, 24 * 3600);
     return window ? queries_.span_names(wall_now_(), std::chrono::seconds(*window))
                   : Queries::Answer(tl::unexpected(window.error()));
 }
 
-Queries::Answer Api::metric(const HttpRequest& request) {
+Queries::Answer Api::metric(const httpd::HttpRequest& request) {
     const auto since = request.number("since_s", 600, 1, kSecondsMax);
     if (!since) return tl::unexpected(since.error());
     MetricFilter filter;
@@ -71,13 +71,13 @@ Queries::Answer Api::metric(const HttpRequest& request) {
     return queries_.metric(request.rest, filter);
 }
 
-Queries::Answer Api::services(const HttpRequest& request) {
+Queries::Answer Api::services(const httpd::HttpRequest& request) {
     const auto since = request.number("since_s", 600, 1, kSecondsMax);
     return since ? queries_.services(seconds_before(wall_now_(), *since))
                  : Queries::Answer(tl::unexpected(since.error()));
 }
 
-Queries::Answer Api::logs(const HttpRequest& request) {
+Queries::Answer Api::logs(const httpd::HttpRequest& request) {
     const auto limit = request.number("limit", 100, 1, Queries::kRowsMax);
     return limit ? queries_.logs(request.parameter("trace"), *limit) : Queries::Answer(tl::unexpected(limit.error()));
 }

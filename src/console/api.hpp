@@ -10,7 +10,7 @@
 
 #include "base/time.hpp"
 #include "console/collector/queries.hpp"
-#include "console/http/http_server.hpp"
+#include "io/http/server/http_server.hpp"
 
 namespace grapevine::console {
 
@@ -22,14 +22,14 @@ public:
     Api(const Api&) = delete;
     Api& operator=(const Api&) = delete;
 
-    std::vector<HttpRoute> routes();
+    std::vector<httpd::HttpRoute> routes();
 
 private:
-    Queries::Answer traces(const HttpRequest& request);
-    Queries::Answer spans(const HttpRequest& request);
-    Queries::Answer metric(const HttpRequest& request);
-    Queries::Answer services(const HttpRequest& request);
-    Queries::Answer logs(const HttpRequest& request);
+    Queries::Answer traces(const httpd::HttpRequest& request);
+    Queries::Answer spans(const httpd::HttpRequest& request);
+    Queries::Answer metric(const httpd::HttpRequest& request);
+    Queries::Answer services(const httpd::HttpRequest& request);
+    Queries::Answer logs(const httpd::HttpRequest& request);
 
     Queries& queries_;
     std::function<base::WallTime()> wall_now_;

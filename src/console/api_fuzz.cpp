@@ -17,9 +17,9 @@
 #include "base/bytes.hpp"
 #include "console/api.hpp"
 #include "console/collector/store_testing.hpp"
-#include "console/http/http_target.hpp"
 #include "console/routes_testing.hpp"
 #include "io/files/temp_dir_testing.hpp"
+#include "io/http/server/http_target.hpp"
 
 using namespace grapevine;
 
@@ -58,7 +58,7 @@ struct Collector {
     std::unique_ptr<console::Store> store;
     console::Queries queries{*store};
     console::Api api{queries, [] { return kWall; }, [] { return json::object(); }};
-    std::vector<console::HttpRoute> routes = api.routes();
+    std::vector<httpd::HttpRoute> routes = api.routes();
 };
 
 // Read by hand: digits alone, within the bounds.
@@ -77,7 +77,7 @@ void check_lists(const json::value& value) {
             check_lists(member);
 }
 
-void check(const console::HttpRequest& request, const console::HttpResponse& response) {
+void check(const httpd::HttpRequest& request, const httpd::HttpResponse& response) {
     if (request.path == "/healthz") return;
     json::error_code error;
     const json::value body = json::parse(response.body, error);
@@ -97,9 +97,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     static Collector collector;
     if (size == 0) return 0;
     const std::string_view rest = base::as_text({data + 1, size - 1});
-    const auto target = console::HttpTarget::parse(std::string(kBefore[data[0] % kBefore.size()]) + std::string(rest));
+    const auto target = httpd::HttpTarget::parse(std::string(kBefore[data[0] % kBefore.size()]) + std::string(rest));
     if (!target) return 0;
-    console::HttpRequest request;
+    httpd::HttpRequest request;
     request.method = "GET";
     request.path = target->path;
     request.parameters = target->parameters;

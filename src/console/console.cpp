@@ -27,17 +27,17 @@ namespace {
 constexpr Version kVersionsAMillisecond = 1000;  // Rule 7 of world.hpp: more than a world changes in one.
 
 // A figure of the console itself; one with a cause is a sample of a family that has several.
-struct Figure {
+struct NamedCounter {
     OpenMetrics::Family family;
     std::uint64_t value = 0;
     const char* cause = "";
 };
 
-Figure counter(std::string_view name, std::string_view help, std::uint64_t value, const char* cause = "") {
+NamedCounter counter(std::string_view name, std::string_view help, std::uint64_t value, const char* cause = "") {
     return {{name, OpenMetrics::Kind::counter, help}, value, cause};
 }
 
-Figure gauge(std::string_view name, std::string_view help, std::uint64_t value) {
+NamedCounter gauge(std::string_view name, std::string_view help, std::uint64_t value) {
     return {{name, OpenMetrics::Kind::gauge, help}, value};
 }
 
@@ -53,8 +53,8 @@ public:
           pages_(std::move(config.pages)),
           collector_(std::move(collector)),
           name_(config.hosts.empty() ? std::string() : config.hosts.front()),
-          guard_(std::move(config.token), config.access, config.certificate_file.empty() ? Scheme::http : Scheme::https,
-                 std::move(config.hosts)),
+          guard_(std::move(config.token), config.access,
+                 config.certificate_file.empty() ? httpd::Scheme::http : httpd::Scheme::https, std::move(config.hosts)),
           audit_(config.collector.directory),
           world_(runtime.wall_now().unix_ms * kVersionsAMillisecond, moment()),
           live_(world_, [this] { return facts(); }),
@@ -85,20 +85,23 @@ public:
     base::Status begin() {
         recall();
         CollectorGuests guests;
-        guests.policy.gate = [this](const HttpRequest& request) { return guard_.check(request, runtime_.now()); };
-        guests.policy.headers = Guard::headers();
+        guests.policy.gate = [this](const httpd::HttpRequest& request) {
+            return guard_.check(request, runtime_.now());
+        };
+        guests.policy.headers = httpd::Guard::headers();
         guests.policy.name = name_;
         if (certificate_) guests.policy.identity = certificate_->identity();
-        guests.policy.stream_ended = [this](HttpExchange exchange) { live_.on_close(exchange); };
+        guests.policy.stream_ended = [this](httpd::HttpExchange exchange) { live_.on_close(exchange); };
         guests.on_spans = [this](const auto& spans) { on_spans(spans); };
         guests.on_points = [this](const auto& points) { on_points(points); };
         guests.routes = api_.routes();
-        for (HttpRoute& route : actions_.routes())
+        for (httpd::HttpRoute& route : actions_.routes())
             guests.routes.push_back(std::move(route));
-        guests.routes.push_back({"POST", "/api/session", [this](const HttpRequest&) { return guard_.session(); }});
+        guests.routes.push_back(
+            {"POST", "/api/session", [this](const httpd::HttpRequest&) { return guard_.session(); }});
         for (const char* path : {"/", "/*"}) {
             guests.routes.push_back(
-                {"GET", path, [this](const HttpRequest& request) { return pages_.answer(request.path); }});
+                {"GET", path, [this](const httpd::HttpRequest& request) { return pages_.answer(request.path); }});
         }
         if (auto listening = collector_->listen(std::move(guests)); !listening) return listening;
         guard_.listens_on(collector_->server().address());
@@ -164,7 +167,7 @@ private:
     }
 
     Reply reply() {
-        return [this](HttpExchange exchange, HttpResponse response) {
+        return [this](httpd::HttpExchange exchange, httpd::HttpResponse response) {
             collector_->server().reply(exchange, std::move(response));
             changed();
         };
@@ -182,7 +185,7 @@ private:
                 },
                 [this] { attend(); },
                 [this] { flush(); },
-                [this](HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
+                [this](httpd::HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
                     open_live(exchange, after, overlay);
                 },
                 [this] { return metrics(); },
@@ -192,7 +195,7 @@ private:
 
     [[nodiscard]] ConsoleFacts facts() const {
         const std::string why = supervisor_.why_not();
-        const bool read_only = guard_.access() == Access::read_only;
+        const bool read_only = guard_.access() == httpd::Access::read_only;
         return {fabric_,
                 self_ == base::EndpointId{} ? std::string{} : self_.hex(),
                 supervisor_.present(),
@@ -202,7 +205,7 @@ private:
                 jaeger_};
     }
 
-    // What an earlier life kept.
+    // What an earlier incarnation kept.
     void recall() {
         constexpr auto kAgeMs = static_cast<std::uint64_t>(Timeline::kAge / std::chrono::milliseconds(1));
         const std::uint64_t now = runtime_.wall_now().unix_ms;
@@ -239,7 +242,7 @@ private:
         if (!flush_) flush_later(kFlushAgain);
     }
 
-    void open_live(HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
+    void open_live(httpd::HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
         Live::Effects effects;
         live_.on_open(exchange, after, overlay, moment(), effects);
         push(effects);
@@ -297,7 +300,7 @@ private:
         return feed_ ? std::string{} : "does not follow the nodes yet";
     }
 
-    [[nodiscard]] std::vector<Figure> figures() const {
+    [[nodiscard]] std::vector<NamedCounter> named_counters() const {
         const auto& world = world_.counters();
         const auto& guard = guard_.counters();
         const auto& http = collector_->server().counters();
@@ -349,7 +352,7 @@ private:
     // The console's own figures, those of the nodes as it sees them, and what they sent lately.
     std::string metrics() {
         OpenMetrics out;
-        for (const Figure& figure : figures())
+        for (const NamedCounter& figure : named_counters())
             out.add(figure.family, {{"cause", figure.cause}}, static_cast<double>(figure.value));
         add_world(out, world_, moment());
         const OpenMetrics::Family readable{"grapevine_console_series_readable", OpenMetrics::Kind::gauge,
@@ -394,11 +397,11 @@ private:
     SupervisorClient& supervisor_;
     std::string fabric_;
     std::string jaeger_;
-    StaticFiles pages_;
+    httpd::StaticFiles pages_;
     std::unique_ptr<Collector> collector_;
     std::string name_;
     std::unique_ptr<io::ServedCertificate> certificate_;  // Null without TLS.
-    Guard guard_;
+    httpd::Guard guard_;
     AuditLog audit_;
     World world_;
     Live live_;

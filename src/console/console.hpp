@@ -15,25 +15,25 @@
 
 #include "base/result.hpp"
 #include "console/collector/collector.hpp"
-#include "console/http/guard.hpp"
-#include "console/http/static_files.hpp"
 #include "console/supervisor_client.hpp"
 #include "console/world/alert_notices.hpp"
 #include "console/world/mesh_watcher.hpp"
 #include "console/world/world_input.hpp"
+#include "io/http/server/guard.hpp"
+#include "io/http/server/static_files.hpp"
 #include "io/loop/runtime.hpp"
 
 namespace grapevine::console {
 
 struct ConsoleConfig {
     CollectorConfig collector;
-    Access access = Access::full;
+    httpd::Access access = httpd::Access::full;
     std::string token;
     std::string fabric = "default";
     std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links there; empty: none.
     std::string certificate_file, key_file;  // Of TLS, which is needed on another address than loopback.
     std::vector<std::string> hosts;          // Guard's, rule 1.
-    StaticFiles pages = StaticFiles::absent("the pages are not here");
+    httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
 };
 
 class Console {

@@ -10,11 +10,11 @@
 
 #include "console/actions.hpp"
 #include "console/collector/store.hpp"
-#include "console/http/http_server.hpp"
 #include "console/supervisor_client.hpp"
 #include "console/world/node_asker.hpp"
 #include "console/world/world.hpp"
 #include "console/world/world_json.hpp"
+#include "io/http/server/http_server.hpp"
 
 namespace grapevine::console {
 
@@ -38,7 +38,7 @@ public:
         std::function<std::optional<std::filesystem::path>(const base::EndpointId&)> data_dir;
         std::function<void()> attend;          // Somebody looks.
         std::function<void()> flush_timeline;  // So that the store has all of it.
-        std::function<void(HttpExchange, std::optional<Version>, Overlay)> open_live;
+        std::function<void(httpd::HttpExchange, std::optional<Version>, Overlay)> open_live;
         std::function<std::string()> metrics;        // OpenMetrics.
         std::function<std::string()> why_not_ready;  // Empty if it is.
         Reply reply;
@@ -48,27 +48,27 @@ public:
     ConsoleApi(const ConsoleApi&) = delete;
     ConsoleApi& operator=(const ConsoleApi&) = delete;
 
-    std::vector<HttpRoute> routes();
+    std::vector<httpd::HttpRoute> routes();
 
 private:
-    HttpResponse world(const HttpRequest& request);
-    HttpResponse links(const HttpRequest& request);
-    HttpResponse world_at(const HttpRequest& request);
-    HttpResponse live(const HttpRequest& request);
-    HttpResponse timeline(const HttpRequest& request);
-    HttpResponse messages(const HttpRequest& request);
-    HttpResponse node(const HttpRequest& request);
-    HttpResponse node_row(const base::EndpointId& id, const HttpRequest& request);
+    httpd::HttpResponse world(const httpd::HttpRequest& request);
+    httpd::HttpResponse links(const httpd::HttpRequest& request);
+    httpd::HttpResponse world_at(const httpd::HttpRequest& request);
+    httpd::HttpResponse live(const httpd::HttpRequest& request);
+    httpd::HttpResponse timeline(const httpd::HttpRequest& request);
+    httpd::HttpResponse messages(const httpd::HttpRequest& request);
+    httpd::HttpResponse node(const httpd::HttpRequest& request);
+    httpd::HttpResponse node_row(const base::EndpointId& id, const httpd::HttpRequest& request);
     [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
-    HttpResponse node_log(const base::EndpointId& id, const HttpRequest& request);
-    HttpResponse pair(const HttpRequest& request);
-    void explain_ping(HttpExchange exchange, const NodeAsker::Question& why, boost::json::object body);
-    HttpResponse experiments();
-    HttpResponse ready();
+    httpd::HttpResponse node_log(const base::EndpointId& id, const httpd::HttpRequest& request);
+    httpd::HttpResponse pair(const httpd::HttpRequest& request);
+    void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Question& why, boost::json::object body);
+    httpd::HttpResponse experiments();
+    httpd::HttpResponse ready();
 
     struct Snapshot {
         base::TimePoint made;
-        HttpResponse response;
+        httpd::HttpResponse response;
     };
 
     Parts parts_;

@@ -8,11 +8,11 @@
 #include <boost/json.hpp>
 
 #include "console/collector/open_metrics_testing.hpp"
-#include "console/http/gunzip.hpp"
-#include "console/http/plain_client_testing.hpp"
 #include "console/schema_testing.hpp"
 #include "console/world/world_testing.hpp"
 #include "io/files/temp_dir_testing.hpp"
+#include "io/http/server/gunzip.hpp"
+#include "io/http/server/plain_client_testing.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -118,7 +118,7 @@ protected:
         return json::parse(answer.substr(answer.find("\r\n\r\n") + 4));
     }
     // Asks, and holds the answer against the schema.
-    static json::value checked(Client& client, const std::string& request, const char* status,
+    static json::value checked(httpd::testing::Client& client, const std::string& request, const char* status,
                                const std::string& schema) {
         const std::string answer = client.ask(request);
         EXPECT_TRUE(answer.starts_with(std::string("HTTP/1.1 ") + status)) << request << answer.substr(0, 300);
@@ -139,7 +139,7 @@ protected:
 TEST_F(ConsoleTest, OfALargeFabricTheOverlayIsToldMeshByMesh) {
     fill(200, 2);
     run([&] {
-        Client client(address());
+        httpd::testing::Client client(address());
         const auto links = [&](const std::string& path, const char* schema) {
             return checked(client, get(path), "200", schema).at("links").as_array().size();
         };
@@ -151,7 +151,7 @@ TEST_F(ConsoleTest, OfALargeFabricTheOverlayIsToldMeshByMesh) {
         checked(client, get("/api/links"), "400", "Error");
         std::string request = get("/api/world?links_max=0");
         const std::string packed = client.ask(request.insert(request.size() - 2, "Accept-Encoding: br, gzip\r\n"));
-        const auto plain = gunzip(packed.substr(packed.find("\r\n\r\n") + 4), 1U << 20U);
+        const auto plain = httpd::gunzip(packed.substr(packed.find("\r\n\r\n") + 4), 1U << 20U);
         ASSERT_TRUE(plain);
         EXPECT_TRUE(json::parse(*plain).at("overlay_left_out").as_bool());
     });
@@ -165,7 +165,7 @@ TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
     console_->input().on_source("else", SourceState::down, "gone", console_->moment());
     const std::string node = id_of(3).hex();
     run([&] {
-        Client client(address());
+        httpd::testing::Client client(address());
         const json::value world = checked(client, get("/api/world"), "200", "World");
         EXPECT_EQ(world.at("nodes").as_array().size(), 40U);
         EXPECT_GT(world.at("links").as_array().size(), 40U);
@@ -217,7 +217,7 @@ TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
 TEST_F(ConsoleTest, WithoutASupervisorNothingIsDone) {
     supervisor_.present_ = false;
     run([&] {
-        Client client(address());
+        httpd::testing::Client client(address());
         const json::value world = checked(client, get("/api/world"), "200", "World");
         EXPECT_FALSE(world.at("supervisor").at("can_spawn").as_bool());
         EXPECT_EQ(world.at("supervisor").at("why_not").as_string(), "none runs");
@@ -232,9 +232,9 @@ TEST_F(ConsoleTest, WithoutASupervisorNothingIsDone) {
 TEST_F(ConsoleTest, TellsChangesAsTheyHappen) {
     fill(40, 2);
     run([&] {
-        Client asker(address());
+        httpd::testing::Client asker(address());
         const json::value world = checked(asker, get("/api/world"), "200", "World");
-        Client browser(address());
+        httpd::testing::Client browser(address());
         browser.send(get("/api/live?after=" + std::to_string(world.at("version").to_number<std::uint64_t>())));
         browser.until("event: delta\n");
         runtime_.post([&] {
@@ -270,13 +270,13 @@ TEST_F(ConsoleTest, ABrowserThatDoesNotReadIsDropped) {
     };
     runtime_.post(churn);
     run([&] {
-        Client lazy(address());
+        httpd::testing::Client lazy(address());
         lazy.receive_little();
         lazy.send(get("/api/live"));
-        Client reader(address());
+        httpd::testing::Client reader(address());
         reader.send(get("/api/live"));
         std::string metrics;
-        Client asker(address());
+        httpd::testing::Client asker(address());
         do {
             reader.forget();
             reader.until("event: delta");
@@ -293,7 +293,7 @@ TEST_F(ConsoleTest, TheTimelineOutlivesIt) {
     start();
     console_->input().on_note({0, 0, "note", "", "m", "after", {}}, console_->moment());
     run([&] {
-        Client client(address());
+        httpd::testing::Client client(address());
         const json::value found = checked(client, get("/api/timeline?kind=note"), "200", "Timeline");
         const json::array& events = found.at("events").as_array();
         ASSERT_EQ(events.size(), 2U);

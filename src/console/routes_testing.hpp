@@ -7,13 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "console/http/http_server.hpp"
+#include "io/http/server/http_server.hpp"
 
 namespace grapevine::console::testing {
 
 // The answer of the first route that fits, as the server finds it; nothing if none does.
-inline std::optional<HttpResponse> served(const std::vector<HttpRoute>& routes, HttpRequest request) {
-    for (const HttpRoute& route : routes) {
+inline std::optional<httpd::HttpResponse> served(const std::vector<httpd::HttpRoute>& routes,
+                                                 httpd::HttpRequest request) {
+    for (const httpd::HttpRoute& route : routes) {
         const bool below = route.path.ends_with("/*");
         const std::string prefix = route.path.substr(0, route.path.size() - (below ? 1 : 0));
         const bool fits = below ? request.path.starts_with(prefix) && request.path.size() > prefix.size()

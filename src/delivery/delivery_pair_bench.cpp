@@ -56,7 +56,7 @@ private:
             }
             for (auto& effect : std::exchange(in_, {}))
                 if (auto* handle = std::get_if<Handle>(&effect))
-                    inbox_.answer(handle->handle, {Verdict::done, std::move(handle->payload), {}, {}}, now_, in_);
+                    inbox_.answer(handle->handle, {Disposition::done, std::move(handle->payload), {}, {}}, now_, in_);
                 else if (const auto* outcome = std::get_if<SendOutcome>(&effect))
                     outbox_.on_outcome(receiver_, outcome->frame, now_, out_);
                 else if (const auto* window = std::get_if<SendWindow>(&effect))

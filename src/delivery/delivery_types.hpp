@@ -71,11 +71,11 @@ enum class SubmitRefusal : std::uint8_t { full, name_full, too_large, bad_name, 
 std::string_view name(SubmitRefusal refusal);
 
 // Those that are not `good` are chosen only if there are no others.
-enum class Standing : std::uint8_t { good, over_budget, suspected };
+enum class Fitness : std::uint8_t { good, over_budget, suspected };
 
 struct Candidate {
     EndpointId id;
-    Standing standing = Standing::good;
+    Fitness standing = Fitness::good;
     friend bool operator==(const Candidate&, const Candidate&) = default;
 };
 
@@ -260,9 +260,9 @@ using InboxEffect = std::variant<Handle, TakePayload, SendOutcome, SendWindow, H
 using InboxEffects = std::vector<InboxEffect>;
 
 // What an application says of a handled message. `refused`: it did not handle it, another instance may.
-enum class Verdict : std::uint8_t { done, failed, refused };
+enum class Disposition : std::uint8_t { done, failed, refused };
 struct Answer {
-    Verdict verdict = Verdict::done;
+    Disposition verdict = Disposition::done;
     base::Bytes payload;  // The reply to a request, or a text.
     base::TraceContext context{};
     std::optional<wire::AnswerTimes> times{};

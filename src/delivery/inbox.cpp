@@ -335,8 +335,8 @@ Answered Inbox::answer(HandleId handle, Answer answer, base::TimePoint now, Inbo
     entry.context = answer.context;
     entry.times = answer.times;
     ++counters_.answered;
-    if (answer.verdict != Verdict::done) {
-        const bool failed = answer.verdict == Verdict::failed;
+    if (answer.verdict != Disposition::done) {
+        const bool failed = answer.verdict == Disposition::failed;
         conclude(sender, sequence, entry, failed ? wire::OutcomeCode::handler_failed : wire::OutcomeCode::refused,
                  printable_text(answer.payload), out);
     } else if (entry.kind != MessageKind::request) {

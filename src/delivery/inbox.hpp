@@ -24,9 +24,9 @@
 //     or still wait for an outcome, share what the others leave, in powers of two, so that few changes are worth
 //     saying. The grants of all together never exceed what is taken. A sender that runs ahead of a smaller window is
 //     told `busy`.
-//  8. A session that is up again, or in another life of the peer, replaces the one before: frames of that one are not
-//     handed in any more. Outcomes are said only to the life that sent the message; if it has no session, it asks
-//     again.
+//  8. A session that is up again, or in another incarnation of the peer, replaces the one before: frames of that one
+//     are not handed in any more. Outcomes are said only to the life that sent the message; if it has no session, it
+//     asks again.
 //  9. What is known of a sender outlives its last session by sender_retention, since it may come back with repetitions;
 //     a sender of whom nothing must be known goes at once. When all places are taken, new senders are told `busy`.
 // 10. A node that leaves says `busy` to what is new, and to what waits, so that senders go elsewhere at once; what its

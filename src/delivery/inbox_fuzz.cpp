@@ -47,7 +47,7 @@ InboxConfig narrow() {
     return config;
 }
 
-using Key = std::tuple<EndpointId, std::uint64_t, std::uint64_t>;  // Peer, its life, sequence.
+using Key = std::tuple<EndpointId, std::uint64_t, std::uint64_t>;  // Peer, its incarnation, sequence.
 
 struct Seen {
     bool handed = false;
@@ -136,7 +136,7 @@ private:
         const auto chosen = std::next(handles_.begin(), static_cast<std::ptrdiff_t>(byte() % handles_.size()));
         Seen& seen = twin_[chosen->second];
         const bool open = !seen.answered && seen.until > now_;
-        const auto verdict = static_cast<Verdict>(byte() % 3);
+        const auto verdict = static_cast<Disposition>(byte() % 3);
         const Answered answered = inbox_.answer(chosen->first, {verdict, base::Bytes(byte(), 'r'), {}, {}}, now_, out_);
         GRAPEVINE_ASSERT((answered == Answered::taken) == open, "an answer is taken until the deadline, once");
         if (open) seen.answered = true;

@@ -30,10 +30,10 @@ TEST_F(InboxTest, AMessageIsHandedOverAndItsOutcomeIsSaid) {
 
 TEST_F(InboxTest, VerdictsBecomeOutcomes) {
     deliver(frame(1));
-    answer(1, "no\nluck", 0s, Verdict::failed);
+    answer(1, "no\nluck", 0s, Disposition::failed);
     EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::handler_failed, "no?luck")}));
     deliver(frame(2));
-    answer(2, std::string(300, 'x'), 0s, Verdict::refused);
+    answer(2, std::string(300, 'x'), 0s, Disposition::refused);
     EXPECT_EQ(out, (InboxEffects{says(2, OutcomeCode::refused, std::string(256, 'x'))}));
     wire::Deliver send = frame(3);
     send.kind = MessageKind::send;

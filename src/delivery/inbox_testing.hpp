@@ -73,7 +73,7 @@ struct InboxFixture : public ::testing::Test {
         std::erase_if(out, [](const InboxEffect& e) { return std::holds_alternative<SendWindow>(e); });
     }
     Answered answer(std::uint64_t handle, std::string_view reply = {}, base::Duration when = 0s,
-                    Verdict verdict = Verdict::done) {
+                    Disposition verdict = Disposition::done) {
         out.clear();
         return inbox.answer(HandleId{handle}, {verdict, base::to_bytes(reply), {}, {}}, at(when), out);
     }

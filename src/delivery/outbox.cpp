@@ -215,7 +215,7 @@ EndpointId Outbox::draw(const std::vector<Candidate>& candidates, base::TimePoin
     const auto tier = [&](const Candidate& candidate) {
         const Peer* peer = find_peer(candidate.id);
         const bool failed = peer != nullptr && peer->dial_at && *peer->dial_at > now;
-        return failed || candidate.standing != Standing::good ? 1 : 0;
+        return failed || candidate.standing != Fitness::good ? 1 : 0;
     };
     std::vector<EndpointId> best;
     int best_tier = 1;

@@ -7,11 +7,11 @@
 //     taken is told at once, and told by RoomAgain when a quarter of what was full is free again.
 //  2. What certainly was not handled (not written, refused, busy) is tried at another instance: at most elsewhere_max
 //     of them in a row, then, and where there is no other, after a jittered exponential backoff within the deadline.
-//  3. What was written on a session that was lost may have been handled. It waits for the same life of the same peer,
-//     and is written again there (`copy` is `again`): that life remembers what it handled. If another life answers
-//     instead, or the peer is gone, the message ends `in_doubt`. One that its sender called idempotent waits for nobody
-//     and is tried anywhere, but a life that may have handled it is still told that it comes again, so that it does not
-//     handle it twice. Nothing else is ever repeated.
+//  3. What was written on a session that was lost may have been handled. It waits for the same incarnation of the same
+//     peer, and is written again there (`copy` is `again`): that incarnation remembers what it handled. If another
+//     incarnation answers instead, or the peer is gone, the message ends `in_doubt`. One that its sender called
+//     idempotent waits for nobody and is tried anywhere, but a life that may have handled it is still told that it
+//     comes again, so that it does not handle it twice. Nothing else is ever repeated.
 //  4. A message ends at its deadline with what kept it from being written (peer_busy, unreachable, refused), else with
 //     `deadline`. Finished::handled says what a sender must reckon with.
 //  5. Of several instances two are drawn and the one with fewer unanswered messages of this outbox is taken

@@ -1,5 +1,6 @@
 // The outbox under any inputs, also impossible ones: each message ends once, by its deadline, bounds hold, nothing is
-// written twice to one life but as `again`, and what is unsafe is never written to a second life that may know it.
+// written twice to one incarnation but as `again`, and what is unsafe is never written to a second incarnation that may
+// know it.
 
 #include <algorithm>
 #include <cstddef>
@@ -40,7 +41,8 @@ OutboxConfig narrow() {
 struct Twin {
     bool unsafe = false;
     base::TimePoint deadline;
-    std::set<std::pair<EndpointId, std::uint64_t>> open_at;  // Written to that life, and not known to be unhandled.
+    std::set<std::pair<EndpointId, std::uint64_t>>
+        open_at;  // Written to that incarnation, and not known to be unhandled.
 };
 
 class Run {
@@ -124,7 +126,7 @@ private:
         }
         std::vector<Candidate> candidates;
         for (std::size_t i = 0; i < kPeers; ++i)
-            if ((what >> i & 1U) != 0) candidates.push_back({peer_of(i), static_cast<Standing>(byte() % 3)});
+            if ((what >> i & 1U) != 0) candidates.push_back({peer_of(i), static_cast<Fitness>(byte() % 3)});
         outbox_.on_resolved(question, candidates, now_, out_);
     }
 
@@ -186,7 +188,7 @@ private:
         const bool again = frame.copy == wire::MessageCopy::again;
         GRAPEVINE_ASSERT(again == open_at.contains(here), "a life that may know it is told so");
         open_at.insert(here);
-        GRAPEVINE_ASSERT(!known->second.unsafe || open_at.size() == 1, "the unsafe is open at one life");
+        GRAPEVINE_ASSERT(!known->second.unsafe || open_at.size() == 1, "the unsafe is open at one incarnation");
     }
 
     void open(const SendOpenStream& opened) {
@@ -195,7 +197,7 @@ private:
         GRAPEVINE_ASSERT(known != twin_.end() && opened.frame.time_left_ms > 0, "what has ended is not opened");
         GRAPEVINE_ASSERT(written_now_[peer].insert(opened.frame.sequence).second, "once on a session");
         known->second.open_at.insert({opened.peer, lives_[peer]});
-        GRAPEVINE_ASSERT(known->second.open_at.size() == 1, "a stream is open at one life");
+        GRAPEVINE_ASSERT(known->second.open_at.size() == 1, "a stream is open at one incarnation");
     }
 
     void end(const Finished& finished) {

@@ -74,9 +74,9 @@ void Outbox::on_session_up(const EndpointId& id, Incarnation incarnation, base::
     peer.window = {};
     peer.credit = config_.burst_bytes;
     if (peer.dial_at) dials_.erase({*std::exchange(peer.dial_at, {}), id});
-    const bool another_life = peer.incarnation != incarnation;
+    const bool another_incarnation = peer.incarnation != incarnation;
     peer.incarnation = incarnation;
-    if (another_life) give_up_stranded(id, peer, now, out);
+    if (another_incarnation) give_up_stranded(id, peer, now, out);
     if (peer.size() > 0) request(id, peer, now, out);
     settle(now, out);
 }

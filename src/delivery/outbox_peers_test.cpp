@@ -102,7 +102,7 @@ TEST_F(OutboxPeersTest, ABurstEndsUntilTheStreamIsWritable) {
 // Rule 8.
 TEST_F(OutboxPeersTest, ALaneNamesTheOneBefore) {
     ready(kA);
-    send({{kA, Standing::good}, {kB, Standing::suspected}}, ordered());
+    send({{kA, Fitness::good}, {kB, Fitness::suspected}}, ordered());
     for (int i = 0; i < 2; ++i)
         send({{kB}}, ordered());
     ASSERT_EQ(outbox.size_at(kA), 3U) << "one instance";
@@ -136,7 +136,7 @@ TEST_F(OutboxPeersTest, ALaneStartsAgainWhereItWasRefused) {
 TEST_F(OutboxPeersTest, ALaneWaitsForItsInstance) {
     ready(kA);
     ready(kB);
-    send({{kA, Standing::good}, {kB, Standing::suspected}}, ordered());
+    send({{kA, Fitness::good}, {kB, Fitness::suspected}}, ordered());
     down(kA, SessionEnd::lost);
     send({{kB}}, ordered());
     EXPECT_TRUE(written().empty()) << "the first may be there";

@@ -106,11 +106,11 @@ TEST_F(OutboxTest, AnUnansweredQuestionEndsWithTheDeadline) {
 TEST_F(OutboxTest, ARefusalIsTriedElsewhereAndEndsWhenAllRefuse) {
     ready(kA);
     ready(kB);
-    send({{kA, Standing::good}, {kB, Standing::suspected}});
+    send({{kA, Fitness::good}, {kB, Fitness::suspected}});
     EXPECT_EQ(pick<SendDeliver>().at(0).peer, kA) << "rule 5: the suspected one is the last resort";
     ends(kA, outcome(1, wire::OutcomeCode::refused, "no handler"));
     EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{2}, "mesh1.broker"}, ReleaseSession{kA}}));
-    resolved(2, {{kA, Standing::good}, {kB, Standing::suspected}});
+    resolved(2, {{kA, Fitness::good}, {kB, Fitness::suspected}});
     ASSERT_EQ(written(), (std::vector<std::uint64_t>{1}));
     EXPECT_EQ(pick<SendDeliver>().at(0).peer, kB);
     EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first);
@@ -261,7 +261,7 @@ TEST_F(OutboxTest, APeerThatIsGoneLeavesWhatWasWrittenInDoubt) {
 TEST_F(OutboxTest, ALifeThatIsSureFreesTheMessage) {
     ready(kA);
     ready(kB);
-    send({{kA, Standing::good}, {kB, Standing::suspected}});
+    send({{kA, Fitness::good}, {kB, Fitness::suspected}});
     down(kA, SessionEnd::lost);
     ready(kA);
     ends(kA, outcome(1, wire::OutcomeCode::busy));
@@ -276,12 +276,12 @@ TEST_F(OutboxTest, ALifeThatIsSureFreesTheMessage) {
 TEST_F(OutboxTest, TheIdempotentWaitsForNobody) {
     ready(kA);
     ready(kB);
-    send({{kA, Standing::good}, {kB, Standing::suspected}}, idempotent());
+    send({{kA, Fitness::good}, {kB, Fitness::suspected}}, idempotent());
     down(kA, SessionEnd::lost);
     EXPECT_EQ(pick<Resolve>().size(), 1U);
     resolved(2, {{kA}, {kB}});
     EXPECT_EQ(pick<SendDeliver>().at(0).peer, kB);
-    EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first) << "that life never saw it";
+    EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first) << "that incarnation never saw it";
     ends(kB, outcome(1, wire::OutcomeCode::refused));
     resolved(3, {{kB}});
     EXPECT_EQ(only_end(), (Finished{seq(1), Ending::refused, Handled::maybe, kB, 2, {}, "mesh1.broker"}))
@@ -304,7 +304,7 @@ TEST_F(OutboxTest, ALifeThatMayHaveHandledTheIdempotentIsToldSo) {
     resolved(4, {{kA}}, 300ms);
     pass(900ms);
     resolved(5, {{kA}}, 900ms);
-    EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first) << "another life";
+    EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first) << "another incarnation";
 }
 
 TEST_F(OutboxTest, AtTheDeadlineWhatWasWrittenMayHaveBeenHandled) {

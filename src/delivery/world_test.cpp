@@ -63,7 +63,7 @@ std::size_t complaints(Sabotage sabotage, std::string_view about) {
 
 // A detector is also run where there is something to detect.
 TEST(DeliveryWorld, TheJudgeNoticesAnInboxThatForgets) {
-    EXPECT_GT(complaints(Sabotage::forgetful_inbox, "was handled twice by one life"), 0U);
+    EXPECT_GT(complaints(Sabotage::forgetful_inbox, "was handled twice by one incarnation"), 0U);
 }
 
 TEST(DeliveryWorld, TheJudgeNoticesASenderThatRepeatsWhatItMustNot) {

@@ -436,7 +436,7 @@ void World::resolve(std::size_t sender, const Resolve& question) {
     std::vector<Candidate> candidates;
     for (std::size_t i = 0; i < receivers_.size(); ++i)
         if (owner == "any" || owner == std::to_string(i))
-            candidates.push_back({receiver_id(i), rng_.chance(0.2) ? Standing::suspected : Standing::good});
+            candidates.push_back({receiver_id(i), rng_.chance(0.2) ? Fitness::suspected : Fitness::good});
     if (!candidates.empty()) resolution = candidates;
     if (rng_.chance(0.05)) resolution = tl::unexpected(ResolveFailure::busy);
     after(rng_.chance(0.7) ? base::Duration(0) : delay(), [this, sender, life = senders_[sender].life,
@@ -451,7 +451,7 @@ void World::handle(std::size_t receiver, const Handle& handed) {
     ++verdicts_.handled;
     const std::uint64_t life = receivers_[receiver].life;
     const std::string who = "message " + std::to_string(number) + " to " + message.name;
-    if (++message.handled[{receiver, life}] > 1) complain(who + " was handled twice by one life");
+    if (++message.handled[{receiver, life}] > 1) complain(who + " was handled twice by one incarnation");
     std::size_t others = 0;
     for (const auto& [by, times] : message.handled)
         others += static_cast<std::size_t>(times);
@@ -475,7 +475,7 @@ void World::handle(std::size_t receiver, const Handle& handed) {
 void World::answer(std::size_t receiver, HandleId handle, const std::string& manner) {
     Answer answer;
     answer.payload.resize(rng_.index(1020));
-    if (manner == "moody" && rng_.chance(0.3)) answer.verdict = Verdict::failed;
+    if (manner == "moody" && rng_.chance(0.3)) answer.verdict = Disposition::failed;
     tell_receiver(receiver, receivers_[receiver].life,
                   [&](Inbox& b, InboxEffects& out) { b.answer(handle, std::move(answer), now_, out); });
 }

@@ -3,8 +3,8 @@
 // A world of outboxes and inboxes on a virtual network, and a judge of what it did.
 //
 // Sessions keep the order of their frames; what is on its way when one breaks is lost, and both ends learn of the break
-// at times of their own. Peers are cut off, receivers and senders die or leave and come back in another life, handlers
-// are quick, slow, silent, failing or unwilling. One seed, one course of events.
+// at times of their own. Peers are cut off, receivers and senders die or leave and come back in another incarnation,
+// handlers are quick, slow, silent, failing or unwilling. One seed, one course of events.
 //
 // What the judge holds against a run:
 //  1. No life of a receiver handles a message twice.
@@ -40,7 +40,7 @@ EndpointId receiver_id(std::size_t receiver);
 // What a run breaks on purpose, to see that the judge notices.
 enum class Sabotage : std::uint8_t {
     none,
-    forgetful_inbox,  // The inbox loses its memory with a session, but calls itself the same life.
+    forgetful_inbox,  // The inbox loses its memory with a session, but calls itself the same incarnation.
     reckless_sender,  // Everything is submitted as idempotent.
     loose_lanes,      // Ordered messages are submitted without order.
 };
@@ -96,7 +96,7 @@ private:
         Options options;
         TimePoint deadline;
         std::optional<Finished> finished;
-        std::map<std::pair<std::size_t, std::uint64_t>, int> handled;  // By receiver and its life.
+        std::map<std::pair<std::size_t, std::uint64_t>, int> handled;  // By receiver and its incarnation.
     };
     using Lane = std::tuple<std::size_t, std::uint64_t, std::string, std::size_t, std::uint64_t>;
 

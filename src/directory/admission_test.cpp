@@ -1,4 +1,4 @@
-// Rule 14 of directory.hpp: whose digests count in a closed mesh.
+// Whose digests count in a closed mesh.
 
 #include <set>
 

@@ -151,7 +151,7 @@ std::optional<base::TimePoint> Directory::next_deadline() const {
     return forwards_.empty() ? next : base::earliest(next, forward_at_);
 }
 
-// This node's own id included: a sequence of ours that we did not use is from an earlier life.
+// This node's own id included: a sequence of ours that we did not use is from an earlier incarnation.
 bool Directory::wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const {
     if (const Entry* entry = table_.find(id)) return sequence > entry->digest().sequence;
     const Tombstone* grave = table_.tombstone(id);

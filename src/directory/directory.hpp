@@ -9,7 +9,7 @@
 //     within its rate limit, and it is newer than what is known. Only sequence numbers decide that, never a clock.
 //     Everything else is refused and counted by cause.
 //  2. A node's first sequence number is the wall time of its start. If it sees its own signature on a higher one, it
-//     jumps above that and announces itself at once. If this goes on, another node has its key (twin.hpp).
+//     jumps above that and announces itself at once. If this goes on, another node has its key (duplicate_key.hpp).
 //  3. What anti-entropy brings is broadcast, byte for byte, unless this node has only just joined.
 //
 // Suspicion
@@ -44,15 +44,15 @@
 #include "base/timeout.hpp"
 #include "base/token_bucket.hpp"
 #include "directory/directory_types.hpp"
+#include "directory/duplicate_key.hpp"
 #include "directory/orphans.hpp"
 #include "directory/own_digest.hpp"
 #include "directory/probes.hpp"
 #include "directory/statement_pool.hpp"
 #include "directory/suspicion.hpp"
 #include "directory/table.hpp"
-#include "directory/twin.hpp"
 #include "telemetry/ledger.hpp"
-#include "wire/glance.hpp"
+#include "wire/peek.hpp"
 
 namespace grapevine::directory {
 
@@ -91,7 +91,7 @@ public:
     void withdraw_suspicions(Effects& out);
 
     // To be asked before gossip passes a statement on. Junk is counted as refused; nothing else changes.
-    [[nodiscard]] Merit merit(base::ByteView envelope, base::TimePoint now);
+    [[nodiscard]] ValidationResult validate(base::ByteView envelope, base::TimePoint now);
     // The statement claims to be a newer digest of a suspected member. Its signature is not looked at.
     [[nodiscard]] bool may_refute(base::ByteView envelope) const;
     // `source` is gossip, sync or bootstrap.
@@ -148,9 +148,9 @@ public:
     [[nodiscard]] std::vector<Row> snapshot(base::TimePoint now) const;
     [[nodiscard]] const std::deque<Death>& deaths() const { return deaths_; }
     // Another running node that has this node's key.
-    [[nodiscard]] const std::optional<Twin>& twin() const { return twins_.twin(); }
+    [[nodiscard]] const std::optional<DuplicateKey>& duplicate_key() const { return duplicates_.duplicate_key(); }
     // Newer words in this node's name that it did not say.
-    [[nodiscard]] std::uint64_t contests() const { return twins_.contests(); }
+    [[nodiscard]] std::uint64_t contests() const { return duplicates_.contests(); }
     [[nodiscard]] std::size_t suspicions() const { return suspicions_.size(); }
     [[nodiscard]] bool is_suspected(const base::EndpointId& id) const { return suspicions_.find(id) != nullptr; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -170,19 +170,20 @@ private:
     void witness(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) const;
     [[nodiscard]] bool admits(const wire::Statement& statement, base::TimePoint now) const;
 
-    [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::Glance& glance,
+    [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::HeaderPeek& header,
                                                 base::TimePoint now) const;
-    [[nodiscard]] std::optional<Refusal> screen_digest(base::ByteView envelope, const wire::Glance& glance,
+    [[nodiscard]] std::optional<Refusal> screen_digest(base::ByteView envelope, const wire::HeaderPeek& header,
                                                        base::TimePoint now) const;
-    [[nodiscard]] std::optional<Refusal> screen_own(base::ByteView envelope, const wire::Glance& glance,
+    [[nodiscard]] std::optional<Refusal> screen_own(base::ByteView envelope, const wire::HeaderPeek& header,
                                                     base::TimePoint now) const;
-    [[nodiscard]] std::optional<Refusal> screen_accusation(const wire::Glance& glance, base::TimePoint now) const;
-    [[nodiscard]] std::optional<Refusal> screen_self_accusation(const wire::Glance& glance) const;
+    [[nodiscard]] std::optional<Refusal> screen_accusation(const wire::HeaderPeek& header, base::TimePoint now) const;
+    [[nodiscard]] std::optional<Refusal> screen_self_accusation(const wire::HeaderPeek& header) const;
 
     void judge(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now, Effects& out);
     void keep_orphan(const base::EndpointId& from, base::ByteView envelope, const base::EndpointId& missing,
                      Source source, base::TimePoint now);
-    [[nodiscard]] bool is_of_other_life(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now);
+    [[nodiscard]] bool is_of_other_incarnation(base::ByteView envelope, const base::EndpointId& signer,
+                                               base::TimePoint now);
     void accept_own(const base::EndpointId& from, const wire::Statement& statement, base::TimePoint now, Effects& out);
     void accept_digest(const StatementRef& pooled, Source source, base::TimePoint now, Effects& out);
     void accept_leaving(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out);
@@ -234,7 +235,7 @@ private:
     std::optional<base::Timeout> stale_wait_;            // While entries are due to go stale.
     std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;
-    TwinWatch twins_;
+    DuplicateKeyWatch duplicates_;
     Orphans orphans_;
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;

@@ -37,45 +37,46 @@ Change change_of(const wire::Digest& before, const wire::Digest& after) {
     return differs(before, after) ? Change::changed : Change::refreshed;
 }
 
-// Rule 17.
+// The neighbours that a member names may accuse it. If it names none, everybody may.
 bool has_standing(const base::EndpointId& accuser, const Entry& accused) {
     return accused.digest().neighbors.empty() || accused.names(accuser);
 }
 
 bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
-    return accused.hearsay_accusations >= kHearsayAccusationsMax && !has_standing(accuser, accused);
+    return accused.unverified_accusations >= kUnverifiedAccusationsMax && !has_standing(accuser, accused);
 }
 
-Merit merit_of(Refusal refusal) {
+ValidationResult validation_of(Refusal refusal) {
     switch (refusal) {
-        case Refusal::duplicate: return Merit::good;  // Known from an exchange; others may still wait for it.
+        case Refusal::duplicate:
+            return ValidationResult::good;  // Known from an exchange; others may still wait for it.
         case Refusal::bad_signature:
         case Refusal::bad_name:
         case Refusal::other_mesh:
         case Refusal::self_accusation:
-        case Refusal::rate_limited: return Merit::junk;
-        default: return Merit::doubtful;
+        case Refusal::rate_limited: return ValidationResult::junk;
+        default: return ValidationResult::doubtful;
     }
 }
 
 }  // namespace
 
-Merit Directory::merit(base::ByteView envelope, base::TimePoint now) {
-    const auto seen = wire::glance(envelope);
-    if (!seen) return Merit::doubtful;
+ValidationResult Directory::validate(base::ByteView envelope, base::TimePoint now) {
+    const auto seen = wire::peek_header(envelope);
+    if (!seen) return ValidationResult::doubtful;
     std::optional<Refusal> refusal = screen(envelope, *seen, now);
     if (!refusal) {
         const auto statement = pool().open(envelope, config_.verified);
-        if (statement) return Merit::good;
+        if (statement) return ValidationResult::good;
         refusal = refusal_of(statement.error().fault);
     }
-    const Merit merit = merit_of(*refusal);
-    if (merit == Merit::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
-    return merit;
+    const ValidationResult validity = validation_of(*refusal);
+    if (validity == ValidationResult::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
+    return validity;
 }
 
 bool Directory::may_refute(base::ByteView envelope) const {
-    const auto seen = wire::glance(envelope);
+    const auto seen = wire::peek_header(envelope);
     const Suspicion* suspicion = seen && !seen->accused ? suspicions_.find(seen->signer) : nullptr;
     return suspicion != nullptr && seen->sequence > suspicion->sequence;
 }
@@ -89,11 +90,11 @@ void Directory::on_statement(const base::EndpointId& from, base::ByteView envelo
 void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                       Effects& out) {
     if (envelope.size() > wire::kStatementMax) return refuse(from, Refusal::oversized, out);
-    const auto seen = wire::glance(envelope);
+    const auto seen = wire::peek_header(envelope);
     if (seen) {
         if (auto refusal = screen(envelope, *seen, now)) {
-            if (*refusal == Refusal::not_newer && seen->signer == from && is_of_other_life(envelope, from, now))
-                refusal = Refusal::other_life;
+            if (*refusal == Refusal::not_newer && seen->signer == from && is_of_other_incarnation(envelope, from, now))
+                refusal = Refusal::other_incarnation;
             if (*refusal == Refusal::duplicate) note_known_by_mesh(seen->signer, source);
             if (*refusal == Refusal::unknown_accuser) keep_orphan(from, envelope, seen->signer, source, now);
             if (*refusal == Refusal::unknown_accused) keep_orphan(from, envelope, *seen->accused, source, now);
@@ -115,7 +116,7 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
         accept_digest(statement, source, now, out);
 }
 
-bool Directory::is_of_other_life(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now) {
+bool Directory::is_of_other_incarnation(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now) {
     const Entry* known = table_.find(signer);
     if (known == nullptr || !echoes_.take(config_.digests_per_signer, now)) return false;
     const auto statement = wire::open_statement(envelope, config_.verified);
@@ -123,7 +124,6 @@ bool Directory::is_of_other_life(base::ByteView envelope, const base::EndpointId
     return digest != nullptr && digest->started_unix_ms != known->digest().started_unix_ms;
 }
 
-// Rule 14.
 bool Directory::admits(const wire::Statement& statement, base::TimePoint now) const {
     const auto* digest = std::get_if<wire::Digest>(&statement.claim);
     if (config_.admission == nullptr || digest == nullptr || statement.signer == self_) return true;
@@ -135,7 +135,8 @@ void Directory::refuse(const base::EndpointId& from, Refusal refusal, Effects& o
     out.emplace_back(Refused{from, refusal});
 }
 
-// Rule 13. Of the buried nothing is awaited: an old digest of theirs is refused, and a newer one refutes.
+// The accusation is judged again if the missing digest comes soon. Of the buried nothing is awaited: an old digest of
+// theirs is refused, and a newer one refutes.
 void Directory::keep_orphan(const base::EndpointId& from, base::ByteView envelope, const base::EndpointId& missing,
                             Source source, base::TimePoint now) {
     if (table_.tombstone(missing) != nullptr) return;
@@ -143,69 +144,69 @@ void Directory::keep_orphan(const base::EndpointId& from, base::ByteView envelop
     counters_.orphans_displaced = orphans_.displaced();
 }
 
-std::optional<Refusal> Directory::screen(base::ByteView envelope, const wire::Glance& glance,
+std::optional<Refusal> Directory::screen(base::ByteView envelope, const wire::HeaderPeek& header,
                                          base::TimePoint now) const {
-    if (glance.mesh != config_.mesh) return Refusal::other_mesh;
-    if (glance.accused) return screen_accusation(glance, now);
-    return glance.signer == self_ ? screen_own(envelope, glance, now) : screen_digest(envelope, glance, now);
+    if (header.mesh != config_.mesh) return Refusal::other_mesh;
+    if (header.accused) return screen_accusation(header, now);
+    return header.signer == self_ ? screen_own(envelope, header, now) : screen_digest(envelope, header, now);
 }
 
-std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const wire::Glance& glance,
+std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const wire::HeaderPeek& header,
                                                 base::TimePoint now) const {
-    if (const Entry* entry = table_.find(glance.signer)) {
+    if (const Entry* entry = table_.find(header.signer)) {
         if (std::equal(envelope.begin(), envelope.end(), entry->envelope().begin(), entry->envelope().end()))
             return Refusal::duplicate;
-        if (glance.sequence <= entry->digest().sequence) return Refusal::not_newer;
+        if (header.sequence <= entry->digest().sequence) return Refusal::not_newer;
         if (entry->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
         return std::nullopt;
     }
-    if (const Tombstone* grave = table_.tombstone(glance.signer); grave != nullptr && grave->until > now) {
+    if (const Tombstone* grave = table_.tombstone(header.signer); grave != nullptr && grave->until > now) {
         // It has restarted with its clock behind, and nobody remembers its old sequence number to tell it.
         const bool is_back =
-            glance.started_unix_ms != grave->started_unix_ms && now >= grave->heard_at + config_.staleness;
-        if (grave->refuses(glance.sequence) && !is_back) return Refusal::after_removal;
+            header.started_unix_ms != grave->started_unix_ms && now >= grave->heard_at + config_.staleness;
+        if (grave->refuses(header.sequence) && !is_back) return Refusal::after_removal;
         if (grave->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
     }
     if (table_.full() && !table_.displaceable(now)) return Refusal::directory_full;
     return std::nullopt;
 }
 
-std::optional<Refusal> Directory::screen_own(base::ByteView envelope, const wire::Glance& glance,
+std::optional<Refusal> Directory::screen_own(base::ByteView envelope, const wire::HeaderPeek& header,
                                              base::TimePoint now) const {
-    const bool tells = glance.sequence > twins_.newest() && glance.sequence.value > config_.started.unix_ms &&
+    const bool tells = header.sequence > duplicates_.newest() && header.sequence.value > config_.started.unix_ms &&
                        !echoes_.empty(config_.digests_per_signer, now);
-    if (glance.sequence < own_digest_.sequence() && !tells) return Refusal::own_echo;
+    if (header.sequence < own_digest_.sequence() && !tells) return Refusal::own_echo;
     const Entry* own = table_.find(self_);
     const bool echo =
         own != nullptr && std::equal(envelope.begin(), envelope.end(), own->envelope().begin(), own->envelope().end());
     return echo ? std::optional(Refusal::own_echo) : std::nullopt;
 }
 
-std::optional<Refusal> Directory::screen_accusation(const wire::Glance& glance, base::TimePoint now) const {
-    const base::EndpointId& accused = *glance.accused;
-    if (glance.signer == accused) return Refusal::self_accusation;
-    if (glance.signer == self_) return Refusal::own_echo;
-    if (accused == self_) return screen_self_accusation(glance);
-    const Entry* accuser = table_.find(glance.signer);
+std::optional<Refusal> Directory::screen_accusation(const wire::HeaderPeek& header, base::TimePoint now) const {
+    const base::EndpointId& accused = *header.accused;
+    if (header.signer == accused) return Refusal::self_accusation;
+    if (header.signer == self_) return Refusal::own_echo;
+    if (accused == self_) return screen_self_accusation(header);
+    const Entry* accuser = table_.find(header.signer);
     if (accuser == nullptr) return Refusal::unknown_accuser;
     const Entry* entry = table_.find(accused);
     if (entry == nullptr) return Refusal::unknown_accused;
-    if (glance.sequence < entry->digest().sequence) return Refusal::stale_accusation;
-    if (is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
+    if (header.sequence < entry->digest().sequence) return Refusal::stale_accusation;
+    if (is_accused_enough(*entry, header.signer)) return Refusal::rate_limited;
     if (accuser->accusations.empty(config_.accusations_per_signer, now)) return Refusal::rate_limited;
     return std::nullopt;
 }
 
 // Somebody who claims to know a sequence of ours far above what we use is lying; a restart with a clock behind explains
 // years, no more.
-std::optional<Refusal> Directory::screen_self_accusation(const wire::Glance& glance) const {
+std::optional<Refusal> Directory::screen_self_accusation(const wire::HeaderPeek& header) const {
     const wire::Sequence own = own_digest_.sequence();
-    if (glance.sequence < own) return Refusal::stale_accusation;
+    if (header.sequence < own) return Refusal::stale_accusation;
     const Entry* entry = table_.find(self_);
     // Counted from what this node said last, so that accusations cannot add up their leads.
     const wire::Sequence said = entry == nullptr ? own : entry->digest().sequence;
-    if (glance.sequence.value - said.value > kSequenceLeadMax) return Refusal::implausible;
-    if (entry != nullptr && is_accused_enough(*entry, glance.signer)) return Refusal::rate_limited;
+    if (header.sequence.value - said.value > kSequenceLeadMax) return Refusal::implausible;
+    if (entry != nullptr && is_accused_enough(*entry, header.signer)) return Refusal::rate_limited;
     return std::nullopt;
 }
 
@@ -226,7 +227,7 @@ void Directory::accept_own(const base::EndpointId& from, const wire::Statement& 
         return;
     }
     ++counters_.sequence_jumps;
-    twins_.on_contest(digest, own_digest_.digest(), now);
+    duplicates_.on_contest(digest, own_digest_.digest(), now);
     own_digest_.want_urgent();
     emit_due(now, out);
 }
@@ -297,24 +298,24 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
     const auto& claim = std::get<wire::Accusation>(statement.claim);
     Entry* author = table_.find(statement.signer);
     Entry* accused = table_.find(claim.accused);  // Either may be null only if this node itself is accused.
-    const bool is_hearsay = accused != nullptr && !has_standing(statement.signer, *accused);
+    const bool is_unverified = accused != nullptr && !has_standing(statement.signer, *accused);
     // Only what is passed on counts against the limits. Else a liar could use them up around the accused alone, and its
     // next accusation would reach everybody but the one who can refute it.
     const auto count = [&] {
         if (author != nullptr) author->accusations.take(config_.accusations_per_signer, now);
-        if (is_hearsay) ++accused->hearsay_accusations;
+        if (is_unverified) ++accused->unverified_accusations;
     };
     if (source == Source::gossip) count();
     if (claim.accused == self_) return refute(statement, now, out);
     const bool has_grace = now < accused->grace_until;
-    if (is_hearsay && has_grace) return refuse(from, Refusal::no_standing, out);
+    if (is_unverified && has_grace) return refuse(from, Refusal::no_standing, out);
     const Accuser accuser{statement.signer, claim.reason, claim.phase};
     // The accuser may know a newer digest than we do, which then refutes nothing. But a larger lead is not believed: if
     // this accusation were lost on its way to the accused, no digest of that member would ever refute it.
     wire::Sequence sequence = accused->digest().sequence;
-    if (!is_hearsay && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
+    if (!is_unverified && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
     const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;
-    const Weight weight = is_hearsay ? Weight::none : has_grace || has_just_spoken ? Weight::half : Weight::full;
+    const Weight weight = is_unverified ? Weight::none : has_grace || has_just_spoken ? Weight::half : Weight::full;
     const Accepted accepted = suspicions_.accuse(claim.accused, sequence, accuser, now, weight);
     switch (accepted) {
         case Accepted::full: return refuse(from, Refusal::suspicions_full, out);
@@ -323,7 +324,7 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
         case Accepted::joined: break;
     }
     // Each sync peer that has buried the member signs a proof of its own. One is enough to make the accused refute.
-    const bool adds_nothing = is_hearsay && accepted == Accepted::joined;
+    const bool adds_nothing = is_unverified && accepted == Accepted::joined;
     if (source != Source::gossip && !adds_nothing) count();
     suspicions_.check_unanimity(claim.accused, accused->digest().neighbors);
     if (weight != Weight::none) want_survey(now);

@@ -1,11 +1,11 @@
-// Statements of others: rules 1 to 4 and 10 to 12 of directory.hpp.
+// Which digests and accusations of others are accepted, and what they change.
 
 #include "directory/directory.hpp"
 
 #include <gtest/gtest.h>
 
 #include "directory/directory_testing.hpp"
-#include "directory/twin.hpp"
+#include "directory/duplicate_key.hpp"
 
 namespace grapevine::directory {
 namespace {
@@ -162,12 +162,12 @@ TEST(Directory, ATombstoneLetsALifeWithItsClockBehindInOnceEarlierLivesAreStale)
     node.start();
     wire::Digest restarted = digest(3);
     restarted.started_unix_ms = 2;
-    const Bytes of_other_life = wire::sign(key(1), restarted).envelope;
+    const Bytes of_other_incarnation = wire::sign(key(1), restarted).envelope;
     node.hear(signed_leaving(1, 1200), at(0s));
-    node.hear(of_other_life, at(29s));
+    node.hear(of_other_incarnation, at(29s));
     node.hear(signed_digest(1, 1100), at(30s));
     EXPECT_EQ(node.refused(Refusal::after_removal), 2U);
-    node.hear(of_other_life, at(30s));
+    node.hear(of_other_incarnation, at(30s));
     EXPECT_EQ(node.out, (Effects{EntryAdded{id(1), Source::gossip}}));
 }
 
@@ -318,23 +318,23 @@ TEST(Directory, SnapshotShowsWhatIsKnown) {
     EXPECT_EQ(node.directory.of_type("gateway"), (std::vector{id(1)}));
 }
 
-// After a restart with a clock behind each neighbour tells the last words of the former life.
-TEST(TwinWatch, TheSameWordsToldAgainProveNothing) {
-    TwinWatch watch;
+// After a restart with a clock behind each neighbour tells the last words of the former incarnation.
+TEST(DuplicateKeyWatch, TheSameWordsToldAgainProveNothing) {
+    DuplicateKeyWatch watch;
     const wire::Digest own = digest(20);
     for (int i = 0; i < 9; ++i)
         watch.on_contest(digest(30), own, at(1s));
     watch.on_contest(digest(31), own, at(2s));
-    EXPECT_FALSE(watch.twin());
+    EXPECT_FALSE(watch.duplicate_key());
     watch.on_contest(digest(33), own, at(3s));
-    EXPECT_TRUE(watch.twin());
+    EXPECT_TRUE(watch.duplicate_key());
 }
 
-TEST(TwinWatch, SeveralLastWordsInOneBreathProveNothing) {
-    TwinWatch watch;
+TEST(DuplicateKeyWatch, SeveralLastWordsInOneBreathProveNothing) {
+    DuplicateKeyWatch watch;
     for (std::uint64_t i = 0; i < 9; ++i)
         watch.on_contest(digest(30 + i), digest(20), at(1s) + i * 10ms);
-    EXPECT_FALSE(watch.twin());
+    EXPECT_FALSE(watch.duplicate_key());
 }
 
 }  // namespace

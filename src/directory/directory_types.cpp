@@ -26,9 +26,9 @@ std::string_view name(RemovalCause cause) {
 
 std::string_view name(Refusal refusal) {
     static constexpr std::array<std::string_view, kRefusals> kNames{
-        "malformed",       "oversized",       "unknown_version", "unknown_kind",     "bad_signature", "bad_name",
-        "other_mesh",      "duplicate",       "not_newer",       "other_life",       "after_removal", "own_echo",
-        "self_accusation", "unknown_accuser", "unknown_accused", "stale_accusation", "implausible",   "rate_limited",
+        "malformed",       "oversized",       "unknown_version", "unknown_kind",      "bad_signature", "bad_name",
+        "other_mesh",      "duplicate",       "not_newer",       "other_incarnation", "after_removal", "own_echo",
+        "self_accusation", "unknown_accuser", "unknown_accused", "stale_accusation",  "implausible",   "rate_limited",
         "directory_full",  "suspicions_full", "not_admitted",    "no_standing",
     };
     return refusal < Refusal::count_ ? kNames[static_cast<std::size_t>(refusal)] : "unknown";

@@ -53,14 +53,14 @@ using base::RateLimit;  // Of statements.
 struct Config {
     std::string mesh;
     std::string type;
-    // Wall time of the start: a restarted node's statements are newer than those of its earlier life without any state
-    // on disk. Where the clock went back, rule 6 of directory.hpp repairs it.
+    // Wall time of the start: a restarted node's statements are newer than those of its earlier incarnation without any
+    // state on disk. Where the clock went back, the node jumps above its old number.
     base::WallTime started;
     wire::Release release{};  // Of the program, as the digests say it.
 
     base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
-    // by_links: this node refreshes its digest only where that is needed (rule 19 of directory.hpp). Else always.
+    // by_links: this node refreshes its digest only where that is needed. Else always.
     wire::Upkeep upkeep = wire::Upkeep::by_links;
     // Between two probes of a random member (probes.hpp). Each costs a handshake: at this pace, a tenth of the bytes
     // that probing the neighbours costs.
@@ -82,7 +82,7 @@ struct Config {
     // The timeout if all neighbours that the accused names accuse it, and they are suspicion_accusers or more.
     base::Duration suspicion_unanimous = std::chrono::milliseconds(500);
     std::size_t suspicions_max = 4096;
-    base::Duration grace = std::chrono::seconds(5);  // After a refutation: rule 16 of directory.hpp. Our own choice.
+    base::Duration grace = std::chrono::seconds(5);  // After a refutation, accusers count half. Our own choice.
 
     // Shared by the nodes of one process, outlives them; null: every signature is verified here.
     base::VerificationMemo* verified = nullptr;
@@ -109,7 +109,7 @@ enum class Observers : std::uint8_t { none, some };
 
 inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
 // Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
-inline constexpr std::size_t kHearsayAccusationsMax = 2 * kAccusersMax;
+inline constexpr std::size_t kUnverifiedAccusationsMax = 2 * kAccusersMax;
 inline constexpr std::size_t kProofBytesMax = 1280;  // Of a leaving statement, with a ticket, kept with its tombstone.
 // How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
@@ -138,12 +138,12 @@ enum class Refusal : std::uint8_t {
     bad_signature,
     bad_name,
     other_mesh,
-    duplicate,        // The very statement that is known already.
-    not_newer,        // A digest at or below the known sequence.
-    other_life,       // The same, said by a neighbour of itself, while the known one is of another life of it.
-    after_removal,    // A digest at or below the sequence with which the entry was removed.
-    own_echo,         // This node's own words, come back.
-    self_accusation,  // Somebody accuses itself.
+    duplicate,          // The very statement that is known already.
+    not_newer,          // A digest at or below the known sequence.
+    other_incarnation,  // The same, said by a neighbour of itself, while the known one is of another incarnation of it.
+    after_removal,      // A digest at or below the sequence with which the entry was removed.
+    own_echo,           // This node's own words, come back.
+    self_accusation,    // Somebody accuses itself.
     unknown_accuser,
     unknown_accused,
     stale_accusation,  // About a sequence that the accused has moved on from.
@@ -159,7 +159,7 @@ inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count
 std::string_view name(Refusal refusal);
 
 // Whether gossip should pass a statement on.
-enum class Merit : std::uint8_t {
+enum class ValidationResult : std::uint8_t {
     good,
     doubtful,  // Useless here, but honest nodes send some: old, of somebody unknown, or of a later release.
     junk,      // Forged, for another mesh, or beyond its author's limit.

@@ -3,9 +3,9 @@
 // The overlay as a graph. Each digest names its author's neighbours, so a directory holds the whole graph. That takes
 // the place of a heartbeat, and costs no traffic.
 //
-// Two members have a *link* if each names the other. They probe each other, so one accuses the other if it dies. A member
-// is *linked* if a chain of links leads to it from this node, or from a member that repeats its digest. No chain goes on
-// from a suspected member. So if a linked member dies, somebody whom this node can hear will say so.
+// Two members have a *link* if each names the other. They probe each other, so one accuses the other if it dies. A
+// member is *linked* if a chain of links leads to it from this node, or from a member that repeats its digest. No chain
+// goes on from a suspected member. So if a linked member dies, somebody whom this node can hear will say so.
 //
 // All other members are *cut off*: they are behind a partition, they died together with their neighbours, or their
 // links are not announced yet.

@@ -1,4 +1,4 @@
-// Emission: rules 5 and 6 of directory.hpp and the pace of own_digest.hpp.
+// When a node broadcasts its digest, and with which sequence number.
 
 #include "directory/own_digest.hpp"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <tuple>
 
-#include "wire/glance.hpp"
+#include "wire/peek.hpp"
 
 namespace grapevine::directory {
 
@@ -123,7 +123,7 @@ base::Status SyncSession::take_statements(const wire::SyncTurn& turn, base::Time
         const auto refusal = refusal_in(out, before);
         if (!refusal) continue;
         if (is_hostile(*refusal)) return broken("a statement refused as " + std::string(name(*refusal)));
-        const auto seen = *refusal == Refusal::after_removal ? wire::glance(envelope) : std::nullopt;
+        const auto seen = *refusal == Refusal::after_removal ? wire::peek_header(envelope) : std::nullopt;
         if (seen) contest(seen->signer, seen->sequence, now);
     }
     return {};
@@ -197,7 +197,7 @@ void SyncSession::take_item(const wire::KnownEntry& item, base::TimePoint now) {
     if (wanted_.size() < directory_.config().entries_max) wanted_.push_back(item.id);
 }
 
-// A peer is always told what is known of itself (twin.hpp, and rule 6 of directory.hpp).
+// A peer is always told what is known of itself (duplicate_key.hpp).
 void SyncSession::owe(const base::EndpointId& id, base::TimePoint now) {
     const Entry* entry = directory_.find(id);
     if (entry == nullptr || (id != peer_ && !directory_.vouches_for(*entry, now))) return;

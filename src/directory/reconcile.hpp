@@ -72,7 +72,7 @@ public:
     // Gossip has told the peer what it has brought here since then. Those digests are sent only if they are wanted.
     void set_neighbor_since(base::TimePoint since) { neighbor_since_ = since; }
 
-    // about_us: the peer shall also say what it has of this node, whether it is newer or not (twin.hpp).
+    // about_us: the peer shall also say what it has of this node, whether it is newer or not (duplicate_key.hpp).
     enum class Question : std::uint8_t { what_differs, about_us };
     // The initiator's first turn.
     wire::SyncTurn start(Question question = Question::what_differs);

@@ -1,4 +1,4 @@
-// Rules 16 and 17 of directory.hpp: what false accusations can do.
+// What false accusations can do.
 
 #include <gtest/gtest.h>
 
@@ -78,16 +78,16 @@ TEST_F(Standing, ANeighborThatWasRefutedNeedsTheLongestTimeout) {
 TEST_F(Standing, GossipPassesOnFewAccusationsOfOthersAndNoForgedOne) {
     std::size_t passed = 0;
     for (std::uint32_t n = 3; n <= 40; ++n) {
-        if (node_.directory.merit(confirmed(n, 10), at(1s)) != Merit::good) continue;
+        if (node_.directory.validate(confirmed(n, 10), at(1s)) != ValidationResult::good) continue;
         ++passed;
         node_.hear(confirmed(n, 10), at(1s));
     }
-    EXPECT_EQ(passed, kHearsayAccusationsMax);
-    EXPECT_EQ(node_.directory.merit(confirmed(2, 10), at(1s)), Merit::good);
-    EXPECT_EQ(node_.directory.merit(confirmed(2, 9), at(1s)), Merit::doubtful);
+    EXPECT_EQ(passed, kUnverifiedAccusationsMax);
+    EXPECT_EQ(node_.directory.validate(confirmed(2, 10), at(1s)), ValidationResult::good);
+    EXPECT_EQ(node_.directory.validate(confirmed(2, 9), at(1s)), ValidationResult::doubtful);
     Bytes forged = confirmed(2, 10);
     forged.back() ^= 1U;
-    EXPECT_EQ(node_.directory.merit(forged, at(1s)), Merit::junk);
+    EXPECT_EQ(node_.directory.validate(forged, at(1s)), ValidationResult::junk);
     EXPECT_TRUE(node_.directory.may_refute(signed_digest(1, 11)));
     EXPECT_FALSE(node_.directory.may_refute(signed_digest(1, 10)));
 }
@@ -95,7 +95,7 @@ TEST_F(Standing, GossipPassesOnFewAccusationsOfOthersAndNoForgedOne) {
 TEST_F(Standing, NobodyCanMakeOneNodeDeafToItsAccusations) {
     for (int copy = 0; copy < 200; ++copy)
         node_.hear(confirmed(3, 10), at(1s), Source::sync);
-    EXPECT_EQ(node_.directory.merit(confirmed(3, 11), at(1s)), Merit::good);
+    EXPECT_EQ(node_.directory.validate(confirmed(3, 11), at(1s)), ValidationResult::good);
     for (int copy = 0; copy < 200; ++copy)
         node_.hear(signed_accusation(4, id(5), 1), at(1s));
     node_.hear(signed_accusation(4, id(0), node_.directory.sequence().value), at(1s));

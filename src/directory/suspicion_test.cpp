@@ -1,4 +1,4 @@
-// Accusing, refuting, dying: rules 7 to 9 and 12 of directory.hpp.
+// Accusing, refuting, dying.
 
 #include "directory/suspicion.hpp"
 
@@ -147,7 +147,7 @@ TEST(Suspicion, AccusationsOfStrangersSelfAccusationsAndUnknownAccusedAreRefused
     EXPECT_EQ(node.directory.suspicions(), 0U);
 }
 
-// Rule 13: a newcomer hears the last seconds in any order.
+// A newcomer hears the last seconds in any order.
 TEST(Suspicion, AccusationsThatComeBeforeTheDigestOfTheDeadCount) {
     Meshed node;
     for (std::uint32_t n = 1; n <= 3; ++n)

@@ -31,7 +31,7 @@ Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
     if (!entry.statement || entry.digest().addrs != digest.addrs) ++version_;
     entry.statement = std::move(statement);
     entry.source = source;
-    entry.hearsay_accusations = 0;
+    entry.unverified_accusations = 0;
     entry.heard_at = now;
     schedule(id, entry);
     return entry;

@@ -45,9 +45,9 @@ struct Entry {
     base::TimePoint probed_at = base::TimePoint::min();  // Because it is cut off.
     base::TokenBucket digests;                           // What the member may still say about itself,
     base::TokenBucket accusations;                       // and about others.
-    std::size_t hearsay_accusations = 0;                 // Against this digest: rule 17 of directory.hpp.
+    std::size_t unverified_accusations = 0;              // Against this digest, by non-neighbours.
     bool is_update = false;  // By gossip, so that the member has said it about when it was heard.
-    base::TimePoint grace_until = base::TimePoint::min();  // Rule 16.
+    base::TimePoint grace_until = base::TimePoint::min();  // It has refuted lately.
     telemetry::Life life;
 };
 

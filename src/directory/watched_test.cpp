@@ -1,4 +1,4 @@
-// Rule 15 of directory.hpp: a directory that is kept up by the words of another one; and what a witness hears.
+// A directory that mirrors another one; and what a witness hears.
 
 #include <gtest/gtest.h>
 

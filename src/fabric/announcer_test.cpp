@@ -261,7 +261,7 @@ TEST(Announcer, ANewcomerIsGreeted) {
     EXPECT_TRUE(gateway.spoken().empty());
 }
 
-// Others may have named it, and take it for one that heard their greetings in its former life.
+// Others may have named it, and take it for one that heard their greetings in its former incarnation.
 TEST(Announcer, WhoIsNotGreetedSpeaksAsIfInAnotherLife) {
     Gateway gateway(1);
     gateway.own({1}, at(0s));

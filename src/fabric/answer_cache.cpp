@@ -38,10 +38,11 @@ Outcome as_of(const Outcome& kept, base::Duration passed) {
 }  // namespace
 
 void AnswerCache::put(const std::string& name, const Outcome& outcome, base::TimePoint now) {
-    if (outcome.verdict == Verdict::refused || outcome.verdict == Verdict::busy || outcome.verdict == Verdict::deadline)
+    if (outcome.verdict == LookupStatus::refused || outcome.verdict == LookupStatus::busy ||
+        outcome.verdict == LookupStatus::deadline)
         return;
     if (is_without_word(outcome.verdict) && can_revive(name, now)) return;
-    const bool positive = outcome.verdict == Verdict::found;
+    const bool positive = outcome.verdict == LookupStatus::found;
     Outcome kept = outcome;
     kept.steps.clear();
     answers_.put(name, Kept{std::move(kept), now, now + (positive ? config_.positive : config_.negative)});

@@ -45,7 +45,7 @@ private:
         std::optional<base::TimePoint> renew_at{};  // If somebody is missing.
     };
     [[nodiscard]] bool is_of_use(const Kept& kept, base::TimePoint now) const {
-        return kept.outcome.verdict == Verdict::found && now < kept.at + config_.stale;
+        return kept.outcome.verdict == LookupStatus::found && now < kept.at + config_.stale;
     }
     const ResolverConfig& config_;
     Lru<std::string, Kept> answers_;

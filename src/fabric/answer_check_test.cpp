@@ -79,7 +79,7 @@ TEST(AnswerCheck, OnlyLiarsEndUnreachable) {
     node.ask(1, "mesh2.broker", at(0s));
     node.answer(node.only_sent().id, altered(), at(0s));
     node.answer(node.only_sent().id, altered(), at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unreachable);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unreachable);
     EXPECT_TRUE(node.only_outcome().candidates.empty());
 }
 
@@ -101,7 +101,7 @@ TEST(AnswerCheck, AGatewayThatIsBehindIsNoLiar) {
     node.ask(2, "mesh2.broker", at(31s));
     node.answer(node.only_sent().id, found("mesh2", "broker", {30}, 19), at(31s));
     EXPECT_TRUE(pick<Lied>(node.out).empty());
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
 }
 
 TEST(AnswerCheck, LiarsAreAskedLast) {
@@ -152,7 +152,7 @@ TEST(AnswerCheck, DigestsBesideAnotherCodeAreIgnored) {
     wire::Resolved answer = found("mesh3", "broker", {30});
     answer.code = ResolveCode::no_such_node;
     node.answer(node.only_sent().id, answer, at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node);
     EXPECT_TRUE(node.only_outcome().candidates.empty());
 }
 

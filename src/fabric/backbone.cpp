@@ -55,7 +55,7 @@ void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out)
 
 void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out) {
     if (envelope.size() > wire::kSummaryMax) return refuse(from, Refusal::oversized, out);
-    const auto seen = wire::glance_at_summary(envelope);
+    const auto seen = wire::peek_summary(envelope);
     if (seen) {
         const auto refusal = screen(envelope, *seen, now);
         const bool is_outdated = refusal == Refusal::not_newer || refusal == Refusal::after_removal;
@@ -187,7 +187,7 @@ void Backbone::emit_due(base::TimePoint now, Effects& out) {
     out.emplace_back(Broadcast{said_, *occasion, context});
 }
 
-std::optional<Refusal> Backbone::screen(base::ByteView envelope, const wire::SummaryGlance& seen,
+std::optional<Refusal> Backbone::screen(base::ByteView envelope, const wire::SummaryPeek& seen,
                                         base::TimePoint now) const {
     if (seen.fabric != config_.fabric) return Refusal::other_fabric;
     if (seen.signer != self_) return table_.screen(seen.signer, seen.mesh, seen.sequence, now);
@@ -224,7 +224,7 @@ bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
 void Backbone::accept_own(const base::EndpointId& from, const wire::Summary& summary, base::TimePoint now,
                           Effects& out) {
     if (!announcer_.jump_above(summary.sequence, now)) return refuse(from, Refusal::implausible, out);
-    // So far that the others know it for another life (rule 6).
+    // So far that the others know it for another incarnation (rule 6).
     announcer_.jump_above(wire::Sequence{summary.sequence.value + kSummariesMissedMax}, now);
     ++counters_.sequence_jumps;
     emit_due(now, out);

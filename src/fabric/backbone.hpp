@@ -22,7 +22,7 @@
 //     again, and so does a neighbour on the topic that nobody named: they have heard nothing yet, and a refresh may be
 //     a minute away.
 //     A gateway that others have named, but that has never spoken, is not known to have been started again. So one that
-//     has heard of no mesh by the time of the last greeting speaks once as if in another life.
+//     has heard of no mesh by the time of the last greeting speaks once as if in another incarnation.
 //  7. Summaries of the own mesh are heard, too: they spare this node its own words, and those of gateways that this
 //     part of the mesh does not know tell that the mesh is split (OwnMeshElsewhere).
 //  8. A seed that is neither a fellow nor named by any summary is tried for ever: a topic can fall into parts, the
@@ -80,7 +80,7 @@ private:
     void remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out);
     void emit_due(base::TimePoint now, Effects& out);
     void retry_seeds(base::TimePoint now, Effects& out);
-    [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::SummaryGlance& seen,
+    [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::SummaryPeek& seen,
                                                 base::TimePoint now) const;
     [[nodiscard]] std::optional<Refusal> judge(const wire::SignedSummary& heard) const;
     [[nodiscard]] bool may_name_its_authority(const wire::SignedSummary& heard) const;

@@ -122,9 +122,9 @@ TEST(Fabric, AnyNodeFindsAnyOther) {
                 EXPECT_EQ(ids_in(world.resolve(asker, one)), brokers(to, {2}));
             }
             EXPECT_EQ(world.resolve(World::member(from), World::name_of(to) + ".compute").verdict,
-                      Verdict::no_such_node);
+                      LookupStatus::no_such_node);
         }
-        EXPECT_EQ(world.resolve(World::member(from), "mesh9.broker").verdict, Verdict::unknown_mesh);
+        EXPECT_EQ(world.resolve(World::member(from), "mesh9.broker").verdict, LookupStatus::unknown_mesh);
     }
     EXPECT_EQ(world.broken_promises(), 0U);
 }
@@ -136,25 +136,25 @@ TEST(Fabric, AMeshWithoutAGatewayIsUnknownAndKnowsItself) {
     world.start(World::member(0), at(0s));
     world.start(World::member(1), at(0s));
     world.run_until(at(10s));
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::unknown_mesh);
-    EXPECT_EQ(world.resolve(World::member(1), "mesh0.broker").verdict, Verdict::unknown_mesh);
-    EXPECT_EQ(world.resolve(World::member(1), "mesh1.broker").verdict, Verdict::found);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::unknown_mesh);
+    EXPECT_EQ(world.resolve(World::member(1), "mesh0.broker").verdict, LookupStatus::unknown_mesh);
+    EXPECT_EQ(world.resolve(World::member(1), "mesh1.broker").verdict, LookupStatus::found);
 }
 
 TEST(Fabric, TheOnlyGatewaysDeathIsUnreachableThenUnknown) {
     World world({.meshes = 2, .gateways = 1});
     warm(world);
     world.run_until(at(100s));
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::found);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::found);
     world.crash(World::gateway(1, 0));
     world.run_for(31s);
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.gateway").verdict, Verdict::unreachable);
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::found) << "as it was known before";
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.gateway").verdict, LookupStatus::unreachable);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::found) << "as it was known before";
     world.run_for(190s);
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.gateway").verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.gateway").verdict, LookupStatus::unknown_mesh);
     world.start(World::gateway(1, 0), world.now());
     world.run_for(3s);
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::found) << "and it comes back";
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::found) << "and it comes back";
 }
 
 TEST(Fabric, AGatewayLostIsFollowedByTheNext) {
@@ -163,7 +163,8 @@ TEST(Fabric, AGatewayLostIsFollowedByTheNext) {
     for (std::uint32_t deaths = 0; deaths < 3; ++deaths) {
         const std::uint32_t victim = on_duty_first(world, 1, 5);
         world.crash(victim);
-        EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::found) << "the others are there";
+        EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::found)
+            << "the others are there";
         world.run_for(8s);
         const std::uint32_t asker = on_duty_first(world, 0, 5);
         const auto sides = world.backbone(asker).route("mesh1", world.now());
@@ -202,8 +203,8 @@ TEST(Fabric, TwoFabricsDoNotSeeEachOther) {
     World world({.meshes = 6, .fabrics = 2});
     warm(world);
     EXPECT_TRUE(world.all_know_all()) << "of their own";
-    EXPECT_EQ(world.resolve(World::member(0), "mesh2.broker").verdict, Verdict::found);
-    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh2.broker").verdict, LookupStatus::found);
+    EXPECT_EQ(world.resolve(World::member(0), "mesh1.broker").verdict, LookupStatus::unknown_mesh);
     const std::uint32_t node = on_duty_first(world, 0, 3);
     EXPECT_GT(world.backbone(node).counters()[Refusal::other_fabric], 0U);
 }
@@ -283,7 +284,7 @@ TEST(Fabric, EveryQuestionEndsOnceByItsDeadline) {
         EXPECT_EQ(world.broken_promises(), 0U) << "seed " << seed;
         for (const std::uint64_t question : questions) {
             ++asked;
-            if (world.outcome(question) && world.outcome(question)->verdict == Verdict::found) ++found;
+            if (world.outcome(question) && world.outcome(question)->verdict == LookupStatus::found) ++found;
         }
     }
     EXPECT_GT(asked, 10'000U);

@@ -29,7 +29,7 @@ enum class Occasion : std::uint8_t {
     change,        // Of the gateways, the authority, the ticket, the types or their counts.
     introduction,  // Somebody is new on the backbone and has heard nothing yet.
     refresh,
-    correction,  // An earlier life had a higher sequence.
+    correction,  // An earlier incarnation had a higher sequence.
 };
 std::string_view name(Occasion occasion);
 

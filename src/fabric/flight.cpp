@@ -10,7 +10,7 @@ namespace {
 
 // How much a verdict without candidates tells: no_such_node comes from a directory, unknown_mesh from a table of the
 // backbone, busy and refused from somebody who did not look.
-std::size_t weight(Verdict verdict) {
+std::size_t weight(LookupStatus verdict) {
     constexpr std::array<std::size_t, 8> kWeights{0, 4, 5, 6, 2, 3, 1, 0};
     return kWeights[static_cast<std::size_t>(verdict)];
 }
@@ -33,7 +33,7 @@ std::optional<base::TimePoint> Walk::next_deadline() const {
     return next;
 }
 
-void Flight::note(Verdict verdict, const std::string& why) {
+void Flight::note(LookupStatus verdict, const std::string& why) {
     if (weight(verdict) < weight(worst_case)) return;
     worst_case = verdict;
     text = why;
@@ -50,10 +50,10 @@ void Flight::take(std::vector<Candidate> candidates, base::TimePoint now) {
 }
 
 void Flight::begin_step(const base::EndpointId& gateway, std::uint8_t hops, base::TimePoint now) {
-    steps.push_back({gateway, hops, now - began, {}, StepEnd::passed_over, Verdict::deadline});
+    steps.push_back({gateway, hops, now - began, {}, StepEnd::passed_over, LookupStatus::deadline});
 }
 
-void Flight::end_step(const base::EndpointId& gateway, StepEnd end, Verdict verdict, base::TimePoint now) {
+void Flight::end_step(const base::EndpointId& gateway, StepEnd end, LookupStatus verdict, base::TimePoint now) {
     for (Step& step : steps) {
         if (step.gateway != gateway) continue;
         step.ended = now - began;
@@ -76,12 +76,12 @@ Outcome Flight::outcome(const wire::NameParts& name, base::TimePoint now) const 
     for (Step& step : outcome.steps)
         if (step.end == StepEnd::passed_over) step.ended = now - began;
     if (found.empty()) {
-        if (ambiguous) outcome.verdict = Verdict::ambiguous;
+        if (ambiguous) outcome.verdict = LookupStatus::ambiguous;
         return outcome;
     }
     // A name with digits means one node; two that fit are not told apart here.
     const bool unclear = ambiguous || (!name.digits.empty() && found.size() > 1);
-    outcome.verdict = unclear ? Verdict::ambiguous : Verdict::found;
+    outcome.verdict = unclear ? LookupStatus::ambiguous : LookupStatus::found;
     outcome.text.clear();
     for (const auto& [id, candidate] : found) {
         outcome.candidates.push_back(candidate);

@@ -63,18 +63,18 @@ struct Flight {
     std::vector<Waiter> waiters;
     std::map<base::EndpointId, Candidate> found;
     std::map<base::EndpointId, base::TimePoint> heard_at;  // When each candidate's age was right.
-    Verdict worst_case = Verdict::unreachable;             // What is known if nothing is found.
+    LookupStatus worst_case = LookupStatus::unreachable;   // What is known if nothing is found.
     std::string text;
     bool ambiguous = false;  // Somebody said so.
     std::optional<base::TimePoint> gathered_at;
     base::TimePoint due = base::TimePoint::max();
 
     // Takes a verdict that found nothing, if it tells more than what is known.
-    void note(Verdict verdict, const std::string& why);
+    void note(LookupStatus verdict, const std::string& why);
     void take(std::vector<Candidate> candidates, base::TimePoint now);
     void begin_step(const base::EndpointId& gateway, std::uint8_t hops, base::TimePoint now);
     // `verdict`: what was answered, if anything was.
-    void end_step(const base::EndpointId& gateway, StepEnd end, Verdict verdict, base::TimePoint now);
+    void end_step(const base::EndpointId& gateway, StepEnd end, LookupStatus verdict, base::TimePoint now);
     [[nodiscard]] bool is_over(base::TimePoint now) const;
     [[nodiscard]] Outcome outcome(const wire::NameParts& name, base::TimePoint now) const;
     [[nodiscard]] base::TimePoint next_deadline() const;

@@ -67,7 +67,7 @@ struct Expired {
     std::vector<std::string> changed;  // They lost a speaker, and have others.
 };
 
-// Of one life, one after the other: a speaker that counts further is in another one, and has heard nothing yet.
+// Of one incarnation, one after the other: a speaker that counts further is in another one, and has heard nothing yet.
 inline constexpr std::uint64_t kSummariesMissedMax = 100;
 
 class MeshTable {

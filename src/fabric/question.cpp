@@ -2,8 +2,8 @@
 
 namespace grapevine::fabric {
 
-std::string_view name(Verdict verdict) {
-    if (verdict == Verdict::deadline) return "deadline";
+std::string_view name(LookupStatus verdict) {
+    if (verdict == LookupStatus::deadline) return "deadline";
     return wire::name(static_cast<wire::ResolveCode>(verdict));
 }
 

@@ -42,7 +42,7 @@ struct TryId {
 };
 
 // How a question ended. The first seven are wire::ResolveCode's.
-enum class Verdict : std::uint8_t {
+enum class LookupStatus : std::uint8_t {
     found,
     unknown_mesh,
     no_such_node,
@@ -52,10 +52,11 @@ enum class Verdict : std::uint8_t {
     unreachable,  // The mesh is known, but nobody asked gave an answer that counts.
     deadline,     // Its time was over before that was certain. Only of this node's own questions.
 };
-std::string_view name(Verdict verdict);
+std::string_view name(LookupStatus verdict);
 // Whoever was asked did not know, or did not say; the node may be there all the same.
-[[nodiscard]] constexpr bool is_without_word(Verdict verdict) {
-    return verdict != Verdict::found && verdict != Verdict::no_such_node && verdict != Verdict::ambiguous;
+[[nodiscard]] constexpr bool is_without_word(LookupStatus verdict) {
+    return verdict != LookupStatus::found && verdict != LookupStatus::no_such_node &&
+           verdict != LookupStatus::ambiguous;
 }
 
 // A node that fits a name.
@@ -82,12 +83,12 @@ struct Step {
     base::Duration asked{};
     base::Duration ended{};
     StepEnd end = StepEnd::passed_over;
-    Verdict verdict = Verdict::deadline;  // What it answered, if it did.
+    LookupStatus verdict = LookupStatus::deadline;  // What it answered, if it did.
     friend bool operator==(const Step&, const Step&) = default;
 };
 
 struct Outcome {
-    Verdict verdict = Verdict::deadline;
+    LookupStatus verdict = LookupStatus::deadline;
     std::vector<Candidate> candidates;  // At most wire::kResolvedDigestsMax; of found and ambiguous only.
     std::string text;                   // For people.
     Origin origin = Origin::nowhere;
@@ -98,7 +99,7 @@ struct Outcome {
 
 // What the own directory says of a name of the own mesh.
 struct Lookup {
-    Verdict verdict = Verdict::no_such_node;  // found, no_such_node or ambiguous.
+    LookupStatus verdict = LookupStatus::no_such_node;  // found, no_such_node or ambiguous.
     std::vector<Candidate> candidates;
 };
 class Members {
@@ -204,9 +205,10 @@ using ResolverEffects = std::vector<ResolverEffect>;
 
 // One line of `grapevine cache`.
 struct CacheRow {
-    std::string asked;                 // The name in question.
-    Verdict verdict = Verdict::found;  // Rows of a verdict without candidates have no more than asked and as_of.
-    std::string member;                // <mesh>.<type>.<six digits>
+    std::string asked;  // The name in question.
+    LookupStatus verdict =
+        LookupStatus::found;  // Rows of a verdict without candidates have no more than asked and as_of.
+    std::string member;       // <mesh>.<type>.<six digits>
     std::string mesh;
     std::string type;
     std::optional<base::EndpointId> id;
@@ -239,7 +241,7 @@ struct ResolverCounters {
     std::uint64_t cache_displaced = 0;
 
     [[nodiscard]] std::uint64_t operator[](Lie lie) const { return lies[static_cast<std::size_t>(lie)]; }
-    [[nodiscard]] std::uint64_t operator[](Verdict verdict) const {
+    [[nodiscard]] std::uint64_t operator[](LookupStatus verdict) const {
         return outcomes[static_cast<std::size_t>(verdict)];
     }
     friend bool operator==(const ResolverCounters&, const ResolverCounters&) = default;

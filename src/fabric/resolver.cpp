@@ -19,8 +19,8 @@ std::uint32_t milliseconds(base::Duration age) {
 
 wire::Resolved resolved_of(const Outcome& outcome) {
     wire::Resolved resolved;
-    resolved.code = outcome.verdict == Verdict::deadline ? wire::ResolveCode::unreachable
-                                                         : static_cast<wire::ResolveCode>(outcome.verdict);
+    resolved.code = outcome.verdict == LookupStatus::deadline ? wire::ResolveCode::unreachable
+                                                              : static_cast<wire::ResolveCode>(outcome.verdict);
     for (const Candidate& candidate : outcome.candidates) {
         if (resolved.digests.size() >= wire::kResolvedDigestsMax) break;
         resolved.digests.push_back({milliseconds(candidate.age), candidate.envelope});
@@ -55,7 +55,7 @@ void Resolver::ask(QuestionId question, std::string_view name, base::TimePoint d
     const auto parts = wire::split_name(name);
     if (!parts) {
         ++counters_.bad_names;
-        return tell(waiter, Verdict::no_such_node, quoted(name) + " is no name", out);
+        return tell(waiter, LookupStatus::no_such_node, quoted(name) + " is no name", out);
     }
     if (parts->mesh == config_.mesh) return answer_locally(waiter, *parts, now, out);
     if (auto cached = cache_.find(std::string(name), now)) {
@@ -65,7 +65,7 @@ void Resolver::ask(QuestionId question, std::string_view name, base::TimePoint d
             join(Waiter{Renewal{}, now + config_.serving_deadline}, name, *parts, now, out);
         return;
     }
-    if (deadline <= now) return tell(waiter, Verdict::deadline, "no time was left", out);
+    if (deadline <= now) return tell(waiter, LookupStatus::deadline, "no time was left", out);
     join(waiter, name, *parts, now, out);
 }
 
@@ -85,21 +85,21 @@ void Resolver::on_question(const base::EndpointId& peer, AskRef ref, std::string
     Waiter waiter{PeerAsker{peer, ref}, now + config_.serving_deadline};
     if (too_often(peer, now)) {
         ++counters_.busy_rate;
-        return tell(waiter, Verdict::busy, "asked too often", out);
+        return tell(waiter, LookupStatus::busy, "asked too often", out);
     }
     const auto parts = wire::split_name(name);
     if (!parts) {
         ++counters_.bad_names;
-        return tell(waiter, Verdict::no_such_node, quoted(name) + " is no name", out);
+        return tell(waiter, LookupStatus::no_such_node, quoted(name) + " is no name", out);
     }
     if (parts->mesh == config_.mesh) return answer_locally(waiter, *parts, now, out);
     if (hops < kHopsMax) {
         ++counters_.refused_hops;
-        return tell(waiter, Verdict::refused, "not of this mesh", out);
+        return tell(waiter, LookupStatus::refused, "not of this mesh", out);
     }
     if (!routes_.on_duty()) {
         ++counters_.refused_off_duty;
-        return tell(waiter, Verdict::refused, "not on duty as a gateway", out);
+        return tell(waiter, LookupStatus::refused, "not on duty as a gateway", out);
     }
     // A digest that is too old by now would be taken for a lie.
     const auto fresh = [&](const Candidate& candidate) { return candidate.age <= config_.digest_age_max; };
@@ -143,7 +143,7 @@ void Resolver::tell(const Waiter& waiter, const Outcome& outcome, ResolverEffect
                waiter.who);
 }
 
-void Resolver::tell(const Waiter& waiter, Verdict verdict, std::string text, ResolverEffects& out) {
+void Resolver::tell(const Waiter& waiter, LookupStatus verdict, std::string text, ResolverEffects& out) {
     tell(waiter, Outcome{verdict, {}, std::move(text), Origin::nowhere, {}}, out);
 }
 

@@ -98,7 +98,7 @@ private:
 
     void answer_locally(const Waiter& waiter, const wire::NameParts& name, base::TimePoint now, ResolverEffects& out);
     void tell(const Waiter& waiter, const Outcome& outcome, ResolverEffects& out);
-    void tell(const Waiter& waiter, Verdict verdict, std::string text, ResolverEffects& out);
+    void tell(const Waiter& waiter, LookupStatus verdict, std::string text, ResolverEffects& out);
     // Rule 10.
     void tell_best(const Waiter& waiter, const std::string& name, const Outcome& outcome, base::TimePoint now,
                    ResolverEffects& out);

@@ -62,7 +62,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
         if (found == flights_.end()) {
             if (flights_.size() >= config_.flights_max) {
                 ++counters_.busy_flights;
-                return tell(waiter, Verdict::busy, "too many questions are in flight", out);
+                return tell(waiter, LookupStatus::busy, "too many questions are in flight", out);
             }
             found = flights_.try_emplace(key).first;
             found->second.began = now;
@@ -74,7 +74,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
     }
     if (found->second.waiters.size() >= config_.waiters_max) {
         ++counters_.busy_waiters;
-        return tell(waiter, Verdict::busy, "too many wait for this answer", out);
+        return tell(waiter, LookupStatus::busy, "too many wait for this answer", out);
     }
     ++counters_.joined;
     found->second.waiters.push_back(waiter);
@@ -85,8 +85,8 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
 Outcome Resolver::without_gateways(base::TimePoint now) const {
     const bool nobody = !routes_.on_duty() && routes_.fellows().empty();
     if (nobody && had_fellows_ && now - *had_fellows_ < config_.stale)
-        return {Verdict::unreachable, {}, "no gateway of this mesh is left, for now", Origin::nowhere, {}};
-    return {Verdict::unknown_mesh,
+        return {LookupStatus::unreachable, {}, "no gateway of this mesh is left, for now", Origin::nowhere, {}};
+    return {LookupStatus::unknown_mesh,
             {},
             nobody ? "this mesh has no gateway" : "no gateway told of this mesh",
             Origin::nowhere,
@@ -133,7 +133,7 @@ void Resolver::end_overdue(Flight& flight, Walk& walk, base::TimePoint now, Reso
     std::erase_if(walk.open, [&](const Try& one) {
         if (one.given_up > now) return false;
         ++counters_.overdue;
-        flight.end_step(one.gateway, StepEnd::overdue, Verdict::deadline, now);
+        flight.end_step(one.gateway, StepEnd::overdue, LookupStatus::deadline, now);
         doubt(one.gateway, config_.doubt_of_silent, now);
         tries_.erase(one.id);
         out.emplace_back(DropQuestion{one.id});
@@ -177,7 +177,7 @@ void Resolver::on_refused(const base::EndpointId& gateway) {
     for (auto& [key, flight] : flights_)
         for (const Walk& walk : flight.walks)
             if (std::ranges::count(walk.open, gateway, &Try::gateway) > 0)
-                flight.note(Verdict::refused, "a gateway that asks a closed mesh needs a visitor's ticket of it");
+                flight.note(LookupStatus::refused, "a gateway that asks a closed mesh needs a visitor's ticket of it");
 }
 
 void Resolver::on_failed(TryId id, base::TimePoint now, ResolverEffects& out) {
@@ -188,7 +188,7 @@ void Resolver::on_failed(TryId id, base::TimePoint now, ResolverEffects& out) {
     tries_.erase(known);
     Flight& flight = flights_.at(key);
     const auto [walk, gateway] = take_try(flight, id);
-    flight.end_step(gateway, StepEnd::failed, Verdict::deadline, now);
+    flight.end_step(gateway, StepEnd::failed, LookupStatus::deadline, now);
     doubt(gateway, config_.doubt_of_silent, now);
     step(key, now, out);
 }
@@ -200,14 +200,15 @@ void Resolver::take_answer(const FlightKey& key, Flight& flight, Walk& walk, con
     if (!candidates) {
         ++counters_.lies[static_cast<std::size_t>(candidates.error())];
         doubt(gateway, config_.doubt_of_liars, now);
-        flight.end_step(gateway, StepEnd::lied, static_cast<Verdict>(resolved.code), now);
+        flight.end_step(gateway, StepEnd::lied, static_cast<LookupStatus>(resolved.code), now);
         out.emplace_back(Lied{gateway, candidates.error()});
         return;
     }
-    const auto verdict = static_cast<Verdict>(resolved.code);
+    const auto verdict = static_cast<LookupStatus>(resolved.code);
     flight.end_step(gateway, StepEnd::answered, verdict, now);
-    if (verdict == Verdict::ambiguous) flight.ambiguous = true;
-    if (verdict != Verdict::found && verdict != Verdict::ambiguous) return flight.note(verdict, resolved.text);
+    if (verdict == LookupStatus::ambiguous) flight.ambiguous = true;
+    if (verdict != LookupStatus::found && verdict != LookupStatus::ambiguous)
+        return flight.note(verdict, resolved.text);
     doubted_.erase(gateway);
     walk.answered = true;
     flight.take(*std::move(candidates), now);
@@ -234,8 +235,8 @@ void Resolver::expire_waiters(const FlightKey& key, Flight& flight, base::TimePo
     });
     if (expired.empty()) return;
     Outcome outcome = flight.outcome(*wire::split_name(key.name), now);
-    if (outcome.verdict == Verdict::unreachable) {
-        outcome.verdict = Verdict::deadline;
+    if (outcome.verdict == LookupStatus::unreachable) {
+        outcome.verdict = LookupStatus::deadline;
         outcome.text = "no answer in time";
     }
     for (const Waiter& waiter : expired)

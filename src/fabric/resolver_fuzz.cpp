@@ -205,9 +205,10 @@ private:
         const Outcome& outcome = done.outcome;
         if (outcome.origin == Origin::cache) renewals_.push_back(now_ + config().serving_deadline);
         const bool has_nodes = !outcome.candidates.empty();
-        GRAPEVINE_ASSERT(outcome.verdict != Verdict::found || has_nodes, "found is somebody");
-        GRAPEVINE_ASSERT(!has_nodes || outcome.verdict == Verdict::found || outcome.verdict == Verdict::ambiguous,
-                         "and nobody else");
+        GRAPEVINE_ASSERT(outcome.verdict != LookupStatus::found || has_nodes, "found is somebody");
+        GRAPEVINE_ASSERT(
+            !has_nodes || outcome.verdict == LookupStatus::found || outcome.verdict == LookupStatus::ambiguous,
+            "and nobody else");
         for (const Candidate& one : outcome.candidates)
             GRAPEVINE_ASSERT(one.digest.mesh != "mesh3" || one.id == id(33), "nobody is made up");
     }

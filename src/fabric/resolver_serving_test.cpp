@@ -74,7 +74,7 @@ TEST(Resolver, WhoDoesNotAnswerWhereItWasIsAskedForPastTheCache) {
     EXPECT_TRUE(node.resolver.ask_again(QuestionId{3}, id(30), at(6s), at(1s), node.out));
     EXPECT_EQ(node.only_sent().name, "mesh2.broker." + id(30).short_hex(wire::kNameDigits));
     node.answer(node.only_sent().id, found("mesh2", "broker", {30}, 11), at(1s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
 }
 
 TEST(Resolver, APeerThatAsksTooOftenWaits) {

@@ -26,7 +26,7 @@ TEST(StaleAnswers, GatewaysThatAllRestartAtOnceLoseNobody) {
     Knowing node;
     node.routes.own.clear();
     node.ask(2, "mesh2.broker", at(100s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
     EXPECT_EQ(node.only_outcome().origin, Origin::cache);
     EXPECT_EQ(node.only_outcome().as_of, 100s);
     EXPECT_EQ(ids_of(node.only_outcome()), sorted_ids({30, 31}));
@@ -37,10 +37,10 @@ TEST(StaleAnswers, GatewaysThatAllRestartAtOnceLoseNobody) {
     EXPECT_TRUE(node.sent().empty()) << "one question in two seconds is enough";
     node.ask(4, "mesh2.broker", at(102s));
     node.answer(node.only_sent().id, nothing(ResolveCode::unknown_mesh), at(102s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found) << "it is new on duty and has heard nobody yet";
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found) << "it is new on duty and has heard nobody yet";
     node.ask(5, "mesh2.broker", at(104s));
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node), at(104s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node) << "somebody looked";
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node) << "somebody looked";
     node.ask(6, "mesh2.broker", at(107s));
     EXPECT_EQ(node.sent().size(), 1U);
 }
@@ -52,7 +52,7 @@ TEST(StaleAnswers, ASilentGatewayIsAwaitedForLess) {
     node.run_until(at(41'799ms));
     EXPECT_TRUE(node.done().empty());
     node.run_until(at(41'800ms));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
     EXPECT_EQ(node.resolver.in_flight(), 0U);
 }
 
@@ -60,16 +60,16 @@ TEST(StaleAnswers, TheyEnd) {
     Knowing node;
     node.routes.own.clear();
     node.ask(2, "mesh2.broker", at(299'999ms));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
     node.ask(3, "mesh2.broker", at(302s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unknown_mesh);
 }
 
 TEST(StaleAnswers, ANameThatNobodyAskedForIsNotUnknownForAMoment) {
     Knowing node;
     node.routes.own.clear();
     node.ask(2, "mesh3.broker", at(10s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unreachable) << "so that its messages wait";
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unreachable) << "so that its messages wait";
 }
 
 TEST(StaleAnswers, WhoWasNotReachedIsLeftOutOfWhatIsKnown) {
@@ -98,7 +98,7 @@ TEST(StaleAnswers, WhoSeeksANewAddressIsNotToldTheOldOne) {
     node.routes.own.clear();
     node.out.clear();
     ASSERT_TRUE(node.resolver.ask_again(QuestionId{2}, id(30), at(9s), at(1s), node.out));
-    EXPECT_NE(node.only_outcome().verdict, Verdict::found);
+    EXPECT_NE(node.only_outcome().verdict, LookupStatus::found);
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ TEST(Resolver, ItsOwnMeshIsAnsweredAtOnce) {
     ASSERT_EQ(node.done().size(), 1U);
     EXPECT_EQ(node.done()[0].question, QuestionId{7});
     const Outcome outcome = node.only_outcome();
-    EXPECT_EQ(outcome.verdict, Verdict::found);
+    EXPECT_EQ(outcome.verdict, LookupStatus::found);
     EXPECT_EQ(outcome.origin, Origin::own_mesh);
     EXPECT_EQ(ids_of(outcome), (std::vector{id(5), id(6)}));
     EXPECT_EQ(outcome.candidates[0].via, id(1));
@@ -30,7 +30,7 @@ TEST(Resolver, ItsOwnMeshIsAnsweredAtOnce) {
     node.ask(8, "mesh1.broker." + id(6).short_hex(6), at(0s));
     EXPECT_EQ(ids_of(node.only_outcome()), std::vector{id(6)});
     node.ask(9, "mesh1.registry", at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node);
     EXPECT_EQ(node.resolver.in_flight(), 0U);
 }
 
@@ -38,7 +38,7 @@ TEST(Resolver, WhatIsNoNameIsNobody) {
     OnDuty node;
     for (const std::string& bad : {std::string(""), std::string("mesh2"), std::string("mesh2.Broker"), id(5).hex()}) {
         node.ask(1, bad, at(0s));
-        EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node) << bad;
+        EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node) << bad;
     }
     EXPECT_EQ(node.resolver.counters().bad_names, 4U);
 }
@@ -52,7 +52,7 @@ TEST(Resolver, AGatewayAsksAGatewayOfTheTarget) {
     EXPECT_EQ(node.routes.used, std::vector<std::string>{"mesh2"});
     node.answer(asked.id, found("mesh2", "broker", {30, 31}), at(100ms));
     const Outcome outcome = node.only_outcome();
-    EXPECT_EQ(outcome.verdict, Verdict::found);
+    EXPECT_EQ(outcome.verdict, LookupStatus::found);
     EXPECT_EQ(outcome.origin, Origin::asked);
     EXPECT_EQ(ids_of(outcome), sorted_ids({30, 31}));
     EXPECT_EQ(outcome.candidates[0].via, asked.to.id);
@@ -73,26 +73,26 @@ TEST(Resolver, AMemberAsksAFellow) {
     node.answer(node.only_sent().id, nothing(ResolveCode::unknown_mesh), at(1s));
     EXPECT_EQ(node.only_sent().hops, 2);
     node.answer(node.only_sent().id, found("mesh2", "broker", {30}), at(2s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
 }
 
 TEST(Resolver, WithoutAnyGatewayOtherMeshesAreUnknown) {
     Asker node;
     node.routes.duty = false;
     node.ask(1, "mesh2.broker", at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unknown_mesh);
     EXPECT_EQ(node.only_outcome().text, "this mesh has no gateway");
 }
 
 TEST(Resolver, OnDutyFellowsAreAskedForAnUnknownMesh) {
     OnDuty node;
     node.ask(1, "mesh3.broker", at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unknown_mesh);
     node.routes.own = addrs({2});
     node.ask(2, "mesh3.broker", at(10s));
     EXPECT_EQ(node.only_sent().hops, 2) << "this node may be new on duty";
     node.answer(node.only_sent().id, nothing(ResolveCode::unknown_mesh), at(11s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unknown_mesh);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unknown_mesh);
 }
 
 TEST(Resolver, TheNextIsAskedWhenOneFails) {
@@ -104,7 +104,7 @@ TEST(Resolver, TheNextIsAskedWhenOneFails) {
     EXPECT_NE(second.to.id, first.to.id);
     node.fail(second.id, at(200ms));
     EXPECT_TRUE(node.sent().empty()) << "two are asked";
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unreachable);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unreachable);
     EXPECT_EQ(node.resolver.counters().failed, 2U);
 }
 
@@ -130,7 +130,7 @@ TEST(Resolver, SilenceEndsUnreachable) {
     node.run_until(at(4499ms));
     EXPECT_TRUE(node.done().empty());
     node.run_until(at(4500ms));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::unreachable);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unreachable);
     EXPECT_EQ(node.resolver.counters().overdue, 2U);
     EXPECT_FALSE(node.resolver.next_deadline());
 }
@@ -140,10 +140,10 @@ TEST(Resolver, TheDeadlineIsTheEnd) {
     node.ask(1, "mesh2.broker", at(0s), 700ms);
     const SendQuestion asked = node.only_sent();
     node.run_until(at(700ms));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::deadline);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::deadline);
     EXPECT_EQ(pick<DropQuestion>(node.out), std::vector{DropQuestion{asked.id}});
     node.ask(2, "mesh2.broker", at(1s), 0s);
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::deadline);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::deadline);
     EXPECT_TRUE(node.sent().empty());
 }
 
@@ -153,7 +153,7 @@ TEST(Resolver, TheDeadlineTellsWhatIsKnownByThen) {
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node, "no broker here"), at(100ms));
     EXPECT_EQ(node.sent().size(), 1U) << "one gateway may withhold";
     node.run_until(at(700ms));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node);
     EXPECT_EQ(node.only_outcome().text, "no broker here");
 }
 
@@ -162,11 +162,11 @@ TEST(Resolver, TheVerdictThatTellsMostIsTaken) {
     node.ask(1, "mesh2.broker", at(0s));
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node), at(1s));
     node.answer(node.only_sent().id, nothing(ResolveCode::busy), at(1s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node);
     node.ask(2, "mesh2.registry", at(2s));
     node.answer(node.only_sent().id, nothing(ResolveCode::refused), at(2s));
     node.fail(node.only_sent().id, at(2s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::refused);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::refused);
 }
 
 TEST(Resolver, AnswersAreKeptForAWhile) {
@@ -186,7 +186,7 @@ TEST(Resolver, AnswersAreKeptForAWhile) {
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node), at(40s));
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node), at(40s));
     node.ask(5, "mesh2.registry", at(41s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::no_such_node);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::no_such_node);
     EXPECT_EQ(node.only_outcome().origin, Origin::cache);
     node.ask(6, "mesh2.registry", at(42s));
     EXPECT_EQ(node.sent().size(), 1U);
@@ -198,7 +198,7 @@ TEST(Resolver, BusyAndRefusedAreNotKept) {
     node.ask(1, "mesh2.broker", at(0s));
     node.answer(node.only_sent().id, nothing(ResolveCode::busy), at(0s));
     node.answer(node.only_sent().id, nothing(ResolveCode::busy), at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::busy);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::busy);
     node.ask(2, "mesh2.broker", at(0s));
     EXPECT_EQ(node.sent().size(), 1U);
 }
@@ -226,8 +226,8 @@ TEST(Resolver, TheSameQuestionInFlightIsAskedOnce) {
     node.ask(3, "mesh2.registry", at(30ms));
     EXPECT_EQ(node.sent().size(), 1U) << "another question";
     node.run_until(at(60ms));
-    Outcome late{Verdict::deadline, {}, "no answer in time", Origin::asked, {}};
-    late.steps = {{id(20), 1, 0ms, 60ms, StepEnd::passed_over, Verdict::deadline}};
+    Outcome late{LookupStatus::deadline, {}, "no answer in time", Origin::asked, {}};
+    late.steps = {{id(20), 1, 0ms, 60ms, StepEnd::passed_over, LookupStatus::deadline}};
     EXPECT_EQ(node.out, (ResolverEffects{Done{QuestionId{2}, late}}));
     node.answer(asked, found("mesh2", "broker", {30}), at(100ms));
     ASSERT_EQ(node.out.size(), 2U);
@@ -244,11 +244,11 @@ TEST(Resolver, WaitersAndFlightsAreBounded) {
     node.ask(1, "mesh2.a", at(0s));
     node.ask(2, "mesh2.a", at(0s));
     node.ask(3, "mesh2.a", at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::busy);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::busy);
     node.ask(4, "mesh2.b", at(0s));
     EXPECT_EQ(node.sent().size(), 1U);
     node.ask(5, "mesh2.c", at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::busy);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::busy);
     node.serve(9, 1, "mesh2.c", 2, at(0s));
     EXPECT_EQ(pick<Answer>(node.out)[0].resolved.code, ResolveCode::busy);
     EXPECT_EQ(node.resolver.counters().busy_waiters, 1U);
@@ -277,7 +277,7 @@ TEST(Resolver, WhoLeavesIsOwedNothingMore) {
     node.out.clear();
     node.resolver.end_all(at(1s), node.out);
     EXPECT_EQ(node.done().size(), 3U);
-    EXPECT_EQ(node.done().at(0).outcome.verdict, Verdict::deadline);
+    EXPECT_EQ(node.done().at(0).outcome.verdict, LookupStatus::deadline);
     EXPECT_EQ(node.resolver.in_flight(), 0U);
     EXPECT_FALSE(node.resolver.next_deadline());
 }
@@ -294,7 +294,7 @@ TEST(Resolver, BothSidesOfASplitMeshAreAskedAtOnce) {
     EXPECT_TRUE(node.out.empty()) << "the other side may know more";
     node.answer(asked[1].id, found("mesh2", "broker", {31}), at(200ms));
     EXPECT_EQ(ids_of(node.only_outcome()), sorted_ids({30, 31}));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
 }
 
 TEST(Resolver, ASilentSideDelaysNobodyForLong) {
@@ -322,7 +322,7 @@ TEST(Resolver, ANodeOnOneSideIsFoundWhateverTheOtherSays) {
     node.answer(asked[0].id, nothing(ResolveCode::no_such_node), at(0s));
     EXPECT_TRUE(node.done().empty());
     node.answer(asked[1].id, found("mesh2", "broker", {31}), at(1s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::found);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
 }
 
 TEST(Resolver, AnAmbiguousNameIsToldAsSuch) {
@@ -331,7 +331,7 @@ TEST(Resolver, AnAmbiguousNameIsToldAsSuch) {
     wire::Resolved two = found("mesh2", "broker", {30});
     two.code = ResolveCode::ambiguous;
     node.answer(node.only_sent().id, two, at(0s));
-    EXPECT_EQ(node.only_outcome().verdict, Verdict::ambiguous);
+    EXPECT_EQ(node.only_outcome().verdict, LookupStatus::ambiguous);
     EXPECT_EQ(ids_of(node.only_outcome()), std::vector{id(30)});
 }
 
@@ -375,10 +375,10 @@ TEST(Resolver, ACacheHasARowForEachCandidate) {
     node.answer(node.only_sent().id, nothing(ResolveCode::no_such_node), at(4s));
     const auto rows = node.resolver.cache(at(5s));
     ASSERT_EQ(rows.size(), 2U);
-    EXPECT_EQ(rows[0], (CacheRow{"mesh2.broker", Verdict::found, "mesh2.broker." + id(30).short_hex(6), "mesh2",
+    EXPECT_EQ(rows[0], (CacheRow{"mesh2.broker", LookupStatus::found, "mesh2.broker." + id(30).short_hex(6), "mesh2",
                                  "broker", id(30), digest("mesh2", "broker", 10).addrs, 6s, via, 5s}));
     EXPECT_EQ(rows[1].asked, "mesh2.registry");
-    EXPECT_EQ(rows[1].verdict, Verdict::no_such_node);
+    EXPECT_EQ(rows[1].verdict, LookupStatus::no_such_node);
     EXPECT_EQ(rows[1].as_of, 1s);
     EXPECT_EQ(node.resolver.cache(at(29s)).size(), 1U);
     EXPECT_TRUE(node.resolver.cache(at(30s)).empty());
@@ -397,9 +397,9 @@ TEST(Resolver, TheCacheIsBounded) {
 }
 
 TEST(Resolver, EveryVerdictOriginAndLieHasAName) {
-    EXPECT_EQ(name(Verdict::found), "found");
-    EXPECT_EQ(name(Verdict::unreachable), "unreachable");
-    EXPECT_EQ(name(Verdict::deadline), "deadline");
+    EXPECT_EQ(name(LookupStatus::found), "found");
+    EXPECT_EQ(name(LookupStatus::unreachable), "unreachable");
+    EXPECT_EQ(name(LookupStatus::deadline), "deadline");
     EXPECT_EQ(name(Origin::own_mesh), "own_mesh");
     for (std::size_t i = 0; i < kLies; ++i)
         EXPECT_NE(name(static_cast<Lie>(i)), "unknown");

@@ -15,7 +15,7 @@ Lookup FakeMembers::lookup(const wire::NameParts& name, TimePoint /*now*/) {
         const wire::Digest d = digest(mesh, known->first, sequence);
         result.candidates.push_back({id(n), d, wire::sign(key(n), d).envelope, age, {}});
     }
-    if (!result.candidates.empty()) result.verdict = Verdict::found;
+    if (!result.candidates.empty()) result.verdict = LookupStatus::found;
     return result;
 }
 

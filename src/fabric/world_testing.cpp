@@ -41,7 +41,7 @@ struct World::Node : Members {
             const wire::Digest d = digest(name_of(mesh), "broker", 7);
             result.candidates.push_back({id(other), d, wire::sign(key(other), d).envelope, 1s, {}});
         }
-        if (!result.candidates.empty()) result.verdict = Verdict::found;
+        if (!result.candidates.empty()) result.verdict = LookupStatus::found;
         return result;
     }
 };

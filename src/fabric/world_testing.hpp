@@ -101,7 +101,7 @@ private:
     };
 
     void later(base::Duration delay, std::function<void()> action);
-    // Runs `action` then, if the node still lives the same life.
+    // Runs `action` then, if the node still lives the same incarnation.
     void later_at(std::uint32_t node, base::Duration delay, std::function<void(Node&)> action);
     [[nodiscard]] base::Duration some_delay();
     [[nodiscard]] bool lost() { return rng_.chance(shape_.loss); }

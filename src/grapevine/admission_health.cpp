@@ -5,6 +5,7 @@
 #include "admission/admission_types.hpp"
 #include "admission/calendar.hpp"
 #include "base/encoding.hpp"
+#include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 #include "wire/admission.hpp"
 
@@ -69,7 +70,7 @@ void AdmissionHealth::on_news(const stack::AdmissionNews& news) {
 
 // Who closes a connection says only that; whoever is greeted next says why, to a node that shows a ticket.
 bool AdmissionHealth::may_read_why_soon(const stack::AdmissionNews& news) {
-    if (news.text != admission::kDenialText || host_.stack().node().admission().ticket.empty()) return false;
+    if (news.text != admission::kDenialText || host_.stack().services()->admission.view().ticket.empty()) return false;
     if (!refused_at_) refused_at_ = host_.now();
     return host_.now() - *refused_at_ < kReasonWithin;
 }
@@ -86,7 +87,7 @@ void AdmissionHealth::on_ticket(const stack::TicketReplaced& replaced) {
 
 std::string AdmissionHealth::refusal_text(const stack::AdmissionNews& news) const {
     std::string text = news.peer.short_hex() + " refuses this node: " + base::printable(news.text, kPeerTextMax) + ". ";
-    const node::AdmissionView own = host_.stack().node().admission();
+    const services::AdmissionView own = host_.stack().services()->admission.view();
     const auto ticket = wire::read_ticket(own.ticket);
     if (!own.authority || !ticket) {
         return text + "Mesh " + mesh_ +

@@ -6,6 +6,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/services.hpp"
 #include "wire/publication.hpp"
 
 namespace grapevine {
@@ -22,18 +23,18 @@ std::string_view to_text(Delivery::Ending ending) {
 
 Handler echo_handler() {
     return [](const Incoming& incoming, const Answerer& answer) {
-        answer({Answer::Verdict::done, incoming.is_request ? incoming.payload : std::vector<std::uint8_t>()});
+        answer({Answer::Disposition::done, incoming.is_request ? incoming.payload : std::vector<std::uint8_t>()});
     };
 }
 
 Answer MeshPart::failure_of(const std::string& thrown) {
     const std::string text = base::printable(thrown).substr(0, wire::kOutcomeTextMax);
-    return {Answer::Verdict::failed, {text.begin(), text.end()}};
+    return {Answer::Disposition::failed, {text.begin(), text.end()}};
 }
 
 Status MeshPart::submit(delivery::Submission submission, DeliveryDone done, std::unique_ptr<StreamListener> listener) {
     const std::string name = submission.target.name;
-    const auto id = host_.stack().submit(std::move(submission), host_.now());
+    const auto id = host_.stack().services()->delivery.submit(std::move(submission), host_.now());
     host_.touch();
     if (!id) return tl::unexpected(lift(io::delivery_error(id.error(), name)));
     incarnation_ = id->incarnation;
@@ -75,16 +76,16 @@ Status MeshPart::serve(const std::string& name, const delivery::Service& service
                                                               std::string(wire::kChunkSuffix) +
                                                               " are reserved for publications"});
     }
-    if (host_.stack().serve(name, service, host_.now()) == base::Admitted::no)
+    if (host_.stack().services()->delivery.serve(name, service, host_.now()) == base::Admitted::no)
         return tl::unexpected(Error{Error::Code::exhausted, "serve '" + base::printable(name) + "': too many names"});
     return {};
 }
 
 delivery::Answered MeshPart::answer(delivery::HandleId handle, Answer given) {
     delivery::Answer out;
-    out.verdict = static_cast<delivery::Verdict>(given.verdict);
+    out.verdict = static_cast<delivery::Disposition>(given.verdict);
     out.payload = std::move(given.payload);
-    const auto answered = host_.stack().answer(handle, std::move(out), host_.now());
+    const auto answered = host_.stack().services()->delivery.answer(handle, std::move(out), host_.now());
     host_.touch();
     return answered;
 }
@@ -98,7 +99,7 @@ void MeshPart::handle(delivery::Handle& message) {
     };
     auto handler = handlers_.find(message.name);
     if (handler == handlers_.end()) handler = handlers_.find(std::string_view());
-    if (handler == handlers_.end()) return answer({Answer::Verdict::refused, {}});
+    if (handler == handlers_.end()) return answer({Answer::Disposition::refused, {}});
     Incoming incoming;
     incoming.from_id = message.from.hex();
     incoming.name = message.name;

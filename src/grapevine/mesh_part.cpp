@@ -4,10 +4,10 @@
 
 #include <unistd.h>
 
+#include "cli/version.hpp"
 #include "grapevine/convert.hpp"
 #include "grapevine/node_admission.hpp"
 #include "grapevine/node_events.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "io/files/files.hpp"
 #include "telemetry/health_codes.hpp"
 #include "wire/admission.hpp"

@@ -153,7 +153,7 @@ private:
         std::unique_ptr<StreamListener> listener;  // Of a stream.
     };
     std::map<delivery::MessageSequence, Submitted> deliveries_;  // As many as the outbox holds.
-    delivery::Incarnation incarnation_;                          // Of this life; known from the first message on.
+    delivery::Incarnation incarnation_;  // Of this incarnation; known from the first message on.
     std::map<std::string, Handler, std::less<>> handlers_;
     std::map<std::string, StreamHandler, std::less<>> stream_handlers_;
     std::map<stack::ByteStreamRef, OpenStream> streams_;  // As many as the stack allows.

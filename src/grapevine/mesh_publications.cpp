@@ -6,6 +6,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine {
 
@@ -22,7 +23,8 @@ std::string_view to_text(MissedPublication::Cause cause) {
 }
 
 Result<Published> Node::publish(std::span<const std::uint8_t> content) {
-    const auto what = impl().stack().publish(base::Bytes(content.begin(), content.end()), impl().now());
+    const auto what =
+        impl().stack().services()->publications.publish(base::Bytes(content.begin(), content.end()), impl().now());
     impl().host().touch();
     if (!what) return tl::unexpected(lift(io::publish_error(what.error())));
     return Published{what->number, base::hex_encode(what->hash)};

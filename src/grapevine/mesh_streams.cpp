@@ -11,6 +11,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine {
 
@@ -101,7 +102,7 @@ MeshPart::OpenStream* MeshPart::find(const ByteStream& stream) {
 }
 
 Result<std::size_t> MeshPart::write(const ByteStream& stream, std::span<const std::uint8_t> data, node::Last last) {
-    auto taken = host_.stack().write(ref_of(stream), data, last, host_.now());
+    auto taken = host_.stack().services()->streams.write(ref_of(stream), data, last, host_.now());
     host_.touch();
     return lift(std::move(taken));
 }
@@ -114,12 +115,12 @@ void MeshPart::pause(const ByteStream& stream) {
 void MeshPart::resume(const ByteStream& stream) {
     OpenStream* open = find(stream);
     if (open == nullptr || !open->paused) return;
-    host_.stack().consume(ref_of(stream), *std::exchange(open->paused, std::nullopt), host_.now());
+    host_.stack().services()->streams.consume(ref_of(stream), *std::exchange(open->paused, std::nullopt), host_.now());
     host_.touch();
 }
 
 void MeshPart::reset(const ByteStream& stream, std::uint32_t code) {
-    host_.stack().reset(ref_of(stream), code, host_.now());
+    host_.stack().services()->streams.reset(ref_of(stream), code, host_.now());
     host_.touch();
 }
 
@@ -146,10 +147,10 @@ void MeshPart::take_stream(const delivery::Handle& asked) {
         listener = chosen ? chosen({asked.from.hex(), asked.name, asked.time_left}) : nullptr;
     });
     if (thrown || !listener) {
-        answer(asked.handle, thrown ? failure_of(*thrown) : Answer{Answer::Verdict::refused});
+        answer(asked.handle, thrown ? failure_of(*thrown) : Answer{Answer::Disposition::refused});
         return;
     }
-    if (answer(asked.handle, {Answer::Verdict::done, {}}) == delivery::Answered::late) return;
+    if (answer(asked.handle, {Answer::Disposition::done, {}}) == delivery::Answered::late) return;
     open({stack::StreamSide::theirs, asked.handle.value}, std::move(listener));
 }
 
@@ -165,7 +166,7 @@ void MeshPart::on_stream_event(const stack::ByteStreamEvent& event) {
                        if (it->second.paused) {
                            *it->second.paused += e.data.size();
                        } else {
-                           host_.stack().consume(ref, e.data.size(), host_.now());
+                           host_.stack().services()->streams.consume(ref, e.data.size(), host_.now());
                            host_.touch();
                        }
                    },

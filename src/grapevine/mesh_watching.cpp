@@ -6,14 +6,15 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine {
 
 namespace {
 
-static_assert(static_cast<int>(node::WatchedChange::joined) == static_cast<int>(WatchEvent::Kind::joined));
-static_assert(static_cast<int>(node::WatchedChange::withdrawn) == static_cast<int>(WatchEvent::Kind::withdrawn));
-static_assert(static_cast<int>(node::WatchState::down) == static_cast<int>(MeshSource::State::down));
+static_assert(static_cast<int>(services::WatchedChange::joined) == static_cast<int>(WatchEvent::Kind::joined));
+static_assert(static_cast<int>(services::WatchedChange::withdrawn) == static_cast<int>(WatchEvent::Kind::withdrawn));
+static_assert(static_cast<int>(services::WatchState::down) == static_cast<int>(MeshSource::State::down));
 
 constexpr const char* kWatchSite = "fabric.watch";
 
@@ -33,7 +34,7 @@ WatchEvent convert(const stack::WatchSourceChanged& changed) {
     event.kind = WatchEvent::Kind::source;
     event.mesh = changed.source.mesh;
     event.id = changed.source.gateway ? changed.source.gateway->hex() : "";
-    event.detail = std::string(node::name(changed.source.state));
+    event.detail = std::string(services::name(changed.source.state));
     if (!changed.source.text.empty()) event.detail += ": " + changed.source.text;
     return event;
 }
@@ -50,30 +51,30 @@ WatchEvent convert(const stack::WatchLied& lied) {
 }  // namespace
 
 Status Node::watch_mesh(std::string_view mesh) {
-    return impl().touched(impl().stack().watch(mesh, impl().now()));
+    return impl().touched(impl().stack().services()->watch.watch(mesh, impl().now()));
 }
 
 void Node::unwatch_mesh(std::string_view mesh) {
-    impl().stack().unwatch(mesh, impl().now());
+    impl().stack().services()->watch.unwatch(mesh, impl().now());
     impl().host().touch();
 }
 
 Status Node::watch_meshes() {
-    return impl().touched(impl().stack().watch_meshes(impl().now()));
+    return impl().touched(impl().stack().services()->watch.watch_meshes(impl().now()));
 }
 
 void Node::unwatch_meshes() {
-    impl().stack().unwatch_meshes(impl().now());
+    impl().stack().services()->watch.unwatch_meshes(impl().now());
     impl().host().touch();
 }
 
 std::vector<std::string> Node::meshes() const {
-    return impl().stack().node().known_meshes();
+    return impl().stack().services()->watch.known_meshes();
 }
 
 std::vector<MeshSource> Node::mesh_sources() const {
     std::vector<MeshSource> sources;
-    for (const stack::WatchSource& known : impl().stack().node().watch_sources()) {
+    for (const stack::WatchSource& known : impl().stack().services()->watch.sources()) {
         MeshSource source;
         source.mesh = known.mesh;
         source.state = static_cast<MeshSource::State>(known.state);

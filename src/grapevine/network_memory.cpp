@@ -76,7 +76,7 @@ NetworkMemory::~NetworkMemory() {
 }
 
 io::NetworkState NetworkMemory::present() const {
-    return {owner_.node, owner_.mesh, owner_.fabric, host_.bound(), host_.stack().node().known_peers(host_.now())};
+    return {owner_.node, owner_.mesh, owner_.fabric, host_.bound(), host_.stack().known_peers(host_.now())};
 }
 
 void NetworkMemory::on_event(const stack::Event& event) {

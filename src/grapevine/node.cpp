@@ -8,6 +8,7 @@
 #include "io/control/node_control.hpp"
 #include "io/control/node_views.hpp"
 #include "io/control/why_view.hpp"
+#include "stack/services.hpp"
 #include "wire/admission.hpp"
 
 namespace grapevine {
@@ -108,7 +109,7 @@ void Node::on_issue(std::function<void(const IssueEvent&)> listener) {
 }
 
 std::vector<DirectoryEntry> Node::watched(std::string_view mesh) const {
-    return to_entries(impl().stack().node().watched(mesh, impl().now()));
+    return to_entries(impl().stack().services()->watch.watched(mesh, impl().now()));
 }
 
 void Node::on_watch(std::function<void(const WatchEvent&)> listener) {
@@ -126,22 +127,23 @@ void Node::ping(std::string_view name, std::function<void(Result<std::chrono::na
 Status Node::admit(std::string_view ticket, std::string_view authority) {
     const auto parsed = wire::parse_admission_text(ticket);
     if (!parsed) return tl::unexpected(lift(parsed.error()));
-    if (authority.empty()) return impl().touched(impl().stack().take_ticket(*parsed, impl().now()));
+    if (authority.empty())
+        return impl().touched(impl().stack().services()->admission.take_ticket(*parsed, impl().now()));
     const auto by = base::EndpointId::parse(authority);
     if (!by) return tl::unexpected(lift(by.error()));
-    return impl().touched(impl().stack().set_admission(*by, parsed->envelope, impl().now()));
+    return impl().touched(impl().stack().services()->admission.set_admission(*by, parsed->envelope, impl().now()));
 }
 
 Status Node::trust(std::string_view authority) {
     const auto id = base::EndpointId::parse(authority);
     if (!id) return tl::unexpected(lift(id.error()));
-    return impl().touched(impl().stack().trust(*id, impl().now()));
+    return impl().touched(impl().stack().services()->admission.trust(*id, impl().now()));
 }
 
 Status Node::distrust(std::string_view authority) {
     const auto id = base::EndpointId::parse(authority);
     if (!id) return tl::unexpected(lift(id.error()));
-    return impl().touched(impl().stack().distrust(*id, impl().now()));
+    return impl().touched(impl().stack().services()->admission.distrust(*id, impl().now()));
 }
 
 Status Node::revoke(std::string_view list) {

@@ -10,7 +10,7 @@
 #include "admission/examination.hpp"
 #include "base/encoding.hpp"
 #include "base/verification_memo.hpp"
-#include "node/mesh_admission.hpp"
+#include "services/admission/mesh_admission.hpp"
 #include "wire/digest.hpp"
 #include "wire/revoked_nodes.hpp"
 
@@ -137,7 +137,7 @@ void add_kept_visits(const std::filesystem::path& data_dir, Preference& preferen
     for (const auto& file : std::filesystem::directory_iterator(data_dir, error)) {
         const std::string name = file.path().filename().string();
         if (!name.starts_with(kVisitPrefix) || !wire::parse_name("mesh", name.substr(kVisitPrefix.size())) ||
-            visits.size() >= node::kVisitsMax) {
+            visits.size() >= services::kVisitsMax) {
             continue;
         }
         const auto kept = kept_value(file.path(), io::read_ticket_file, log);

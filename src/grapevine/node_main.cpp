@@ -20,10 +20,10 @@
 #include <boost/json/object.hpp>
 #include <grapevine/node.hpp>
 
-#include "grapevine/node_main_flags.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "cli/flags.hpp"
+#include "cli/json.hpp"
+#include "cli/version.hpp"
 #include "grapevine/node_main_settings.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "grapevine/node_reload.hpp"
 #include "grapevine/node_start.hpp"
 #include "grapevine/service_report.hpp"
@@ -191,6 +191,7 @@ int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeSt
                  const NodeReload::Load& load) {
     const auto options = settings.node_options();
     if (!options) return cli::fail_with(options.error());
+    if (options->serve_relay) io::raise_descriptor_limit();
     Loop loop;
     configure_log(loop.runtime().log(), settings);
     Service service(loop);

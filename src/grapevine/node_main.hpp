@@ -4,7 +4,7 @@
 
 #include <grapevine/node.hpp>
 
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {

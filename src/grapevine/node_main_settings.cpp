@@ -169,7 +169,7 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "tell others this address, IP or IP:PORT, in place of this machine's own", "", "MESH_ADVERTISE", "advertise",
      check_by<parse_advertised>},
     {SettingId::relays, "--relay", Arity::many, "URL",
-     "a relay through which others reach this node where no direct way leads to it", "", "MESH_RELAY_URLS", "relays",
+     "a relay through which others reach this node where no direct path leads to it", "", "MESH_RELAY_URLS", "relays",
      check_by<wire::RelayUrl::parse>},
     {SettingId::relay_ca, "--relay-ca", Arity::one, "FILE",
      "trust relays that these authorities certify (PEM), in place of the system's authorities", "", "MESH_RELAY_CA",

@@ -21,8 +21,8 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "grapevine/node_main_file.hpp"
-#include "grapevine/node_main_flags.hpp"
+#include "cli/file.hpp"
+#include "cli/flags.hpp"
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {

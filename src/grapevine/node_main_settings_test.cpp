@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
-#include "grapevine/node_main_flags_testing.hpp"
+#include "cli/flags_testing.hpp"
 
-#include "grapevine/node_main_file.hpp"
+#include "cli/file.hpp"
 
 namespace grapevine::cli {
 namespace {

@@ -5,13 +5,13 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cli/version.hpp"
 #include "grapevine/convert.hpp"
 #include "grapevine/endpoint_impl.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "grapevine/node_admission.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "io/telemetry/node_metrics.hpp"
-#include "node/mesh_admission.hpp"
+#include "services/admission/mesh_admission.hpp"
 #include "telemetry/catalogue.hpp"
 #include "wire/digest.hpp"
 
@@ -214,7 +214,7 @@ base::Status NodeStart::create() {
     if (!admission) return fail_step(std::move(span), admission.error());
     config->stack.mesh->admission = *admission;
     config->stack.mesh->admission.open = options_.open;
-    if (const auto checked = node::check_admission(key_->id(), *config->stack.mesh); !checked) {
+    if (const auto checked = services::check_admission(key_->id(), *config->stack.mesh); !checked) {
         if (!options_.authority.empty()) return fail_step(std::move(span), checked.error());
         // Rule 5 of node_admission.hpp.
         loop_.runtime().log().write(io::LogLevel::error, "node.admission", "%s; this node starts without a ticket",

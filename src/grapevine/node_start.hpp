@@ -62,7 +62,7 @@ private:
     telemetry::Steps steps_;
     std::optional<io::DataDir> data_dir_;
     std::optional<base::SecretKey> key_;
-    io::NetworkState former_;  // What a former life left in the data directory.
+    io::NetworkState former_;  // What a former incarnation left in the data directory.
     std::unique_ptr<Endpoint::Impl> impl_;
 };
 

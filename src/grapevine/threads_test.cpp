@@ -59,7 +59,7 @@ TEST(Threads, RequestsFromManyThreadsAreAnsweredByAnother) {
     const auto node = start(loop, "broker");
     std::vector<std::thread> workers;
     ASSERT_TRUE(node->serve("", [&](const Incoming& incoming, const Answerer& answer) {
-        workers.emplace_back([payload = incoming.payload, answer] { answer({Answer::Verdict::done, payload}); });
+        workers.emplace_back([payload = incoming.payload, answer] { answer({Answer::Disposition::done, payload}); });
     }));
     const NodeHandle handle = node->handle();
     std::thread runner([&] { loop.run(); });

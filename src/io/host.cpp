@@ -121,7 +121,7 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
         relay.health = &health_;
         relays_ = std::make_unique<NodeRelays>(
             runtime_, key, ledger_, *stack_, config.relays, std::move(relay), relays_on_loopback(bound()),
-            NodeRelays::Way{[this](const auto& came) { take(came); }, [this] { touch(); }});
+            NodeRelays::RelayedPath{[this](const auto& came) { take(came); }, [this] { touch(); }});
         if (config.serve_relay) opened = relays_->serve(bound());
         span.set("bind_addr", sockets_.front().udp->local().text());
     }
@@ -415,7 +415,7 @@ void Host::sample_load() {
 }
 
 void Host::judge_lag() {
-    const auto lateness = stack_->node().overload(now());
+    const auto lateness = stack_->node().health().overload(now());
     if (lateness && !is_overloaded_) {
         health_.raise(telemetry::HealthCode::overloaded, "",
                       "its timers ran " + std::to_string(base::in_ms(*lateness)) +

@@ -46,8 +46,8 @@ struct HostConfig {
     stack::Config stack;
     // Where to listen, at most kSocketsMax. Empty: 0.0.0.0:0, and [::]:0 where the machine has IPv6.
     std::vector<base::SocketAddr> bind;
-    // Where a former life of this node listened: such a port is taken again where `bind` leaves the port open and
-    // nobody else has it meanwhile, so that tickets stay good.
+    // Where a former incarnation of this node listened: such a port is taken again where `bind` leaves the port open
+    // and nobody else has it meanwhile, so that tickets stay good.
     std::vector<base::SocketAddr> former;
     // Announced in place of the addresses that this machine has (announced_addrs.hpp); port 0: the bound one.
     std::vector<base::SocketAddr> advertise;
@@ -99,12 +99,12 @@ public:
     [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
     // Of a mesh node: its budgets, and what it used when that was last measured. Its digest may say an older load.
     [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
-    // Where the sockets are bound: HostConfig::former of the next life.
+    // Where the sockets are bound: HostConfig::former of the next incarnation.
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
     // Figures of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
-    [[nodiscard]] std::vector<stack::Figure> figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
     // Without those of the stack.
-    [[nodiscard]] std::vector<stack::Figure> own_figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> own_figures() const;
     [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
     [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
     // What is wrong with this node: raised and cleared by whoever at the edge can tell, at any time on the loop's
@@ -125,8 +125,8 @@ public:
     [[nodiscard]] bool serves_relay() const { return relays_->serves(); }
     void set_relay_fault(RelayFault fault) { relays_->set_fault(fault); }
     // Whether it is in its mesh.
-    [[nodiscard]] stack::Footing footing() const {
-        return stack_->has_neighbor() ? stack::Footing::joined : mesh_health_.footing();
+    [[nodiscard]] stack::JoinState join_state() const {
+        return stack_->has_neighbor() ? stack::JoinState::joined : mesh_health_.join_state();
     }
 
 private:

@@ -65,7 +65,7 @@ struct Peer : HostListener {
 };
 
 std::uint64_t figure(const Host& host, const std::string& name) {
-    for (const stack::Figure& entry : host.figures())
+    for (const stack::NamedCounter& entry : host.named_counters())
         if (entry.name == name) return entry.value;
     ADD_FAILURE() << "no figure " << name;
     return 0;
@@ -108,7 +108,7 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
     client.pump();
     EXPECT_TRUE(run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
-    EXPECT_GT(figure(*client.host, "udp.datagrams_sent"), 4 * figure(*client.host, "udp.trains_sent"))
+    EXPECT_GT(figure(*client.host, "udp.datagrams_sent"), 4 * figure(*client.host, "udp.gso_batches_sent"))
         << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
     client.host->touch();
@@ -201,8 +201,8 @@ TEST(Host, EveryFigureBecomesAPointOfAMetric) {
     }
     NodeTelemetry telemetry(runtime, environment, {});
     telemetry.start_export({}, [] { return std::vector<telemetry::Metric>{}; });
-    EXPECT_EQ(telemetry::unmapped(one.host->figures()), std::vector<std::string>{});
-    EXPECT_EQ(telemetry::unmapped(telemetry.figures()), std::vector<std::string>{});
+    EXPECT_EQ(telemetry::unmapped(one.host->named_counters()), std::vector<std::string>{});
+    EXPECT_EQ(telemetry::unmapped(telemetry.named_counters()), std::vector<std::string>{});
     std::map<std::string_view, int> names;
     for (const telemetry::Metric& metric : collect_metrics(*one.host, telemetry))
         ++names[metric.spec->name];

@@ -1,1 +1,1 @@
-grapevine_layer(node DEPENDS base wire telemetry membership broadcast directory admission fabric delivery paths)
+grapevine_layer(node DEPENDS base wire telemetry membership broadcast directory admission paths)

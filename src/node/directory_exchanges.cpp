@@ -68,7 +68,7 @@ void DirectoryExchanges::begin_planned(base::TimePoint now, Work& work) {
 }
 
 void DirectoryExchanges::on_peer_up(const Peer& peer, base::TimePoint, Work& work) {
-    if (peer.standing == Standing::member && directory_.on_member_answered(peer.id))
+    if (peer.standing == PeerRole::member && directory_.on_member_answered(peer.id))
         work.post(MemberFound{peer.id}, {});
 }
 
@@ -78,11 +78,11 @@ void DirectoryExchanges::on_sends_elsewhere(const base::EndpointId& neighbor, ba
 
 // The other node learns of this one only by its answers.
 void DirectoryExchanges::on_sends_here(const base::EndpointId& neighbor, base::TimePoint now) {
-    const auto& twin = directory_.twin();
-    if (!twin || now - twin->heard_at > 3 * kAskedElsewhereLater) elsewhere_.erase(neighbor);
+    const auto& duplicate = directory_.duplicate_key();
+    if (!duplicate || now - duplicate->heard_at > 3 * kAskedElsewhereLater) elsewhere_.erase(neighbor);
 }
 
-void DirectoryExchanges::on_deadline(base::TimePoint now, Work& work) {
+void DirectoryExchanges::on_deadline(base::Now now, Work& work) {
     begin_planned(now, work);
     answer_held(now, work);
     std::vector<base::EndpointId> due;

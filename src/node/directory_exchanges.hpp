@@ -58,10 +58,10 @@ public:
     void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
     void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
-    void on_deadline(base::TimePoint now, Work& work);
-    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    void on_deadline(base::Now now, Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     // From now on others are refused.
-    void leave() { leaving_ = true; }
+    void on_leave() override { leaving_ = true; }
 
     [[nodiscard]] std::optional<Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,

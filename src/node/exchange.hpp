@@ -15,7 +15,7 @@
 namespace grapevine::node {
 
 // As what a peer is here, by its hello.
-enum class Standing : std::uint8_t {
+enum class PeerRole : std::uint8_t {
     member,
     visitor,
     host,      // Of another mesh, dialled by this node: it may ask nothing.
@@ -24,7 +24,7 @@ enum class Standing : std::uint8_t {
 // The other side of an exchange.
 struct Peer {
     base::EndpointId id;
-    Standing standing = Standing::visitor;
+    PeerRole standing = PeerRole::visitor;
     base::SocketAddr remote{};  // Where it is seen from here.
     base::Duration rtt{};       // Of the connection, smoothed.
 };
@@ -38,7 +38,7 @@ struct ExchangeId {
 enum class Last : std::uint8_t { no, yes };  // This side says no more.
 
 // On which session an exchange begins.
-enum class Way : std::uint8_t {
+enum class SessionChoice : std::uint8_t {
     dial,        // That which this node dialled; it is dialled if need be.
     dial_again,  // The same, and once more if it is lost before anything was answered: the frame changes nothing there.
     existing,    // The newest that there is.
@@ -49,7 +49,7 @@ struct BeginExchange {
     base::EndpointId peer;
     wire::MeshFrame frame;
     Last last = Last::yes;
-    Way way = Way::dial;
+    SessionChoice way = SessionChoice::dial;
     bool members_only = false;            // Not with a peer of another mesh.
     std::optional<base::TimePoint> by{};  // All is over by then, the dial included; absent: the layer below decides.
 };

@@ -12,8 +12,6 @@ namespace {
 // More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
 constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kMeshDispatchMax = std::chrono::milliseconds(50);
-// Else four of five packets on an idle backbone would be announcements. Less than gateways wait for each other.
-constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
 // A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
 constexpr int kMeshShufflesRarer = 10;
 
@@ -38,7 +36,7 @@ base::Status Gossip::subscribe(const base::TopicId& topic, const std::vector<bas
                                                               std::to_string(config_.topics_max) + " topics");
         }
         TopicConfig config = config_.topic;
-        if (topic == config_.backbone_topic) config.broadcast.dispatch_timeout_max = kBackboneDispatchMax;
+        if (dispatch_max_.contains(topic)) config.broadcast.dispatch_timeout_max = dispatch_max_[topic];
         if (topic == config_.mesh_topic) {
             config.membership.growth = membership::Growth::by_owner;
             config.membership.shuffle_interval *= kMeshShufflesRarer;

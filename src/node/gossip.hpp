@@ -30,7 +30,6 @@ struct GossipConfig {
     // when CPU time is what counts.
     std::optional<base::TopicId> mesh_topic;
     std::size_t topics_max = kTopicsMax;
-    std::optional<base::TopicId> backbone_topic{};  // Nobody pulls there either.
 };
 
 // What a topic wants done or says. Of DisconnectPeer and PeerDataLearned the topic is only where it arose: they hold
@@ -74,6 +73,8 @@ public:
     // The same for one topic alone: it must not, or cannot, be spoken with the peer.
     void on_peer_lost(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
+    // Before the topic is joined. See broadcast::Config::dispatch_timeout_max.
+    void set_dispatch_max(const base::TopicId& topic, base::Duration wait) { dispatch_max_[topic] = wait; }
     void on_deadline(base::Now now, GossipEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
@@ -94,6 +95,7 @@ private:
     wire::PeerData own_data_;
     std::map<base::TopicId, Topic> topics_;
     TopicEffects effects_;  // Reused between calls.
+    std::map<base::TopicId, base::Duration> dispatch_max_;
     GossipCounters counters_;
 };
 

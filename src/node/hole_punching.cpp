@@ -64,7 +64,7 @@ void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::
     ++counters_.located_for_others;
     work.tell(TellWhere{exchange, from.id, locate.who});
     const bool is_linked = locate.who == from.id || locate.who == self_ || is_neighbor_(locate.who);
-    if (is_linked || from.standing != Standing::member || !dialled_for_others_.take(kDialledForOthers, now)) return;
+    if (is_linked || from.standing != PeerRole::member || !dialled_for_others_.take(kDialledForOthers, now)) return;
     BeginExchange begin{work.next_exchange(), locate.who,
                         wire::PunchMe{from.id, {}}};  // The connection is what counts.
     begin.members_only = true;
@@ -88,7 +88,7 @@ void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Int
     if (is_seen && std::find(addresses.begin(), addresses.end(), from.remote) == addresses.end())
         addresses.insert(addresses.begin(), from.remote);
     if (addresses.size() > wire::kPunchAddrsMax) addresses.resize(wire::kPunchAddrsMax);
-    const Way way = is_neighbor_(introduce.to) ? Way::any : Way::existing;
+    const SessionChoice way = is_neighbor_(introduce.to) ? SessionChoice::any : SessionChoice::existing;
     BeginExchange begin{work.next_exchange(), introduce.to, wire::PunchMe{from.id, std::move(addresses)}, Last::yes,
                         way};
     work.tell(std::move(begin));

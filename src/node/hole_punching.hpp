@@ -14,8 +14,8 @@
 //                  that it knows when it is asked again. Asked of this node itself, it also names another port, where
 //                  this node learns how its own router maps.
 //
-// What others say of addresses is hearsay, and may name a third party: the layer below sends one or two small datagrams
-// there, and no more (paths/peer_paths.hpp, rule 7).
+// What others say of addresses is unverified, and may name a third party: the layer below sends one or two small
+// datagrams there, and no more (paths/peer_paths.hpp, rule 7).
 
 #include <cstddef>
 #include <cstdint>

@@ -21,7 +21,6 @@ base::SocketAddr at(std::uint8_t n) {
 class HolePunchingTest : public ::testing::Test {
 protected:
     HolePunchingTest() {
-        work_.set_out(out_);
         observed_.observe(id(8), at(1));
         observed_.observe(id(9), at(1));
     }
@@ -42,8 +41,8 @@ protected:
     wire::OuterPorts ports_ = wire::OuterPorts::untold;
     HolePunching punching_{id(1), observed_, [this](const auto& peer) { return neighbors_.contains(peer); },
                            [this](const auto&) { return ports_; }};
-    Work work_;
     Effects out_;
+    Work work_{out_};
 };
 
 TEST_F(HolePunchingTest, BothSidesHearWhereTheOtherWaits) {
@@ -97,7 +96,7 @@ TEST_F(HolePunchingTest, WhoWasNotAskedIsNoWitness) {
 
 TEST_F(HolePunchingTest, APeerHearsWhereAnotherOneIsSeen) {
     Peer member{id(2)};
-    member.standing = Standing::member;
+    member.standing = PeerRole::member;
     receive(member, ExchangeId{1}, wire::Locate{id(3)});
     ASSERT_EQ(told<TellWhere>().size(), 1U);
     EXPECT_EQ(told<TellWhere>()[0].asker, id(2));
@@ -115,22 +114,22 @@ TEST_F(HolePunchingTest, APeerHearsWhereAnotherOneIsSeen) {
 
 TEST_F(HolePunchingTest, NobodyIsDialledForAVisitor) {
     Peer visitor{id(2)};
-    visitor.standing = Standing::visitor;
+    visitor.standing = PeerRole::visitor;
     receive(visitor, ExchangeId{1}, wire::Locate{id(3)});
     EXPECT_EQ(told<TellWhere>().size(), 1U);
     EXPECT_TRUE(told<BeginExchange>().empty());
 }
 
 TEST_F(HolePunchingTest, ANeighbourPassesOnWhoWaitsWhere) {
-    receive({id(2), Standing::member, at(2)}, ExchangeId{1}, wire::Introduce{id(3), {at(7)}});
+    receive({id(2), PeerRole::member, at(2)}, ExchangeId{1}, wire::Introduce{id(3), {at(7)}});
     const auto passed = told<BeginExchange>();
     ASSERT_EQ(passed.size(), 1U);
     EXPECT_EQ(passed[0].peer, id(3));
-    EXPECT_EQ(passed[0].way, Way::existing) << "nobody is dialled for it";
+    EXPECT_EQ(passed[0].way, SessionChoice::existing) << "nobody is dialled for it";
     EXPECT_EQ(passed[0].frame, wire::MeshFrame(wire::PunchMe{id(2), {at(2), at(7)}}));
     neighbors_ = {id(3)};
-    receive({id(2), Standing::member, at(2)}, ExchangeId{3}, wire::Introduce{id(3), {}});
-    EXPECT_EQ(told<BeginExchange>()[1].way, Way::any) << "but a neighbour, whom we reach";
+    receive({id(2), PeerRole::member, at(2)}, ExchangeId{3}, wire::Introduce{id(3), {}});
+    EXPECT_EQ(told<BeginExchange>()[1].way, SessionChoice::any) << "but a neighbour, whom we reach";
 }
 
 TEST_F(HolePunchingTest, ForAThirdOneTheNatsAreOpenedAndNoMore) {

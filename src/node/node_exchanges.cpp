@@ -1,12 +1,13 @@
-// Exchanges with peers: their frames go to the services, on the terms that these set.
+// Sessions with peers: their frames go to the services, on the terms that these set.
 
 #include <utility>
 
-#include "node/node_impl.hpp"
+#include "node/node.hpp"
 
 namespace grapevine::node {
 
-void Node::Impl::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame) {
+void Node::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame, base::TimePoint now) {
+    const Input input(*this, now);
     const bool begins = !exchange.is_ours() && exchange > newest_theirs_;
     if (begins) newest_theirs_ = exchange;
     if (left_) return work_.tell(EndExchange{exchange, EndCause::refused});
@@ -17,45 +18,55 @@ void Node::Impl::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame
     for (Service* service : mesh_->services) {
         const auto terms = service->terms(frame);
         if (!terms) continue;
-        if (terms->limit && !passes(from.id, *terms->limit)) return refuse(service_counters_.refused_rate);
-        if (begins && from.standing == Standing::host) return refuse(service_counters_.refused_host);
-        if (begins && terms->members_only && from.standing != Standing::member)
-            return refuse(service_counters_.refused_visitor);
+        if (terms->limit && !is_within_rate(from.id, *terms->limit)) return refuse(refusals_.rate);
+        if (begins && from.standing == PeerRole::host) return refuse(refusals_.host);
+        if (begins && terms->members_only && from.standing != PeerRole::member) return refuse(refusals_.visitor);
         return service->on_frame(from, exchange, frame, now_, work_);
     }
     work_.tell(EndExchange{exchange, EndCause::violated, "a frame that has no place here"});
 }
 
-void Node::Impl::on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error) {
+void Node::on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
+                            base::TimePoint now) {
+    const Input input(*this, now);
     for (Service* service : mesh_->services)
         service->on_exchange_over(peer, exchange, error, now_, work_);
 }
 
-void Node::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame, base::TimePoint now, Effects& out) {
-    if (impl_->mesh_) impl_->handle(now, out, [&] { impl_->on_frame(from, exchange, frame); });
+Judgement Node::greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller, base::TimePoint now) {
+    const Input input(*this, now);
+    if (!is_within_rate(peer, admission::FrameClass::hello)) {
+        ++refusals_.rate;
+        return {PeerRole::outsider, {}, {}, true};
+    }
+    if (gate_ != nullptr) return gate_->greet(peer, hello, caller);
+    return {hello.mesh == mesh_->config.mesh ? PeerRole::member : PeerRole::visitor};
 }
 
-void Node::on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
-                            base::TimePoint now, Effects& out) {
-    if (impl_->mesh_) impl_->handle(now, out, [&] { impl_->on_exchange_over(peer, exchange, error); });
+void Node::on_session_began(const Peer& peer, base::TimePoint now) {
+    const Input input(*this, now);
+    for (Service* service : mesh_->services)
+        service->on_peer_up(peer, now_, work_);
 }
 
-RequestId Node::ping(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
-    if (impl_->mesh_) return impl_->handle(now, out, [&] { return impl_->mesh_->pings.ask(peer, now, impl_->work_); });
-    out.push_back(PingDone{{}, peer, std::nullopt, "this endpoint belongs to no mesh"});
+void Node::on_session_ended(const base::EndpointId& peer, PeerRole standing, base::TimePoint now) {
+    const Input input(*this, now);
+    for (Service* service : mesh_->services)
+        service->on_peer_down(peer, standing);
+}
+
+void Node::on_refused(const base::EndpointId& peer, std::string_view text, base::TimePoint now) {
+    if (!mesh_) return;
+    const Input input(*this, now);
+    for (Service* service : mesh_->services)
+        service->on_refused(peer, text);
+}
+
+RequestId Node::ping(const base::EndpointId& peer, base::TimePoint now) {
+    const Input input(*this, now);
+    if (mesh_) return mesh_->pings.ask(peer, now, work_);
+    work_.tell(PingDone{{}, peer, std::nullopt, "this endpoint belongs to no mesh"});
     return {};
-}
-
-base::Admitted Node::admits(const base::EndpointId& peer, admission::FrameClass frames, base::TimePoint now) {
-    return impl_->limits_.take(peer, frames, now);
-}
-
-const telemetry::Histogram* Node::ping_rtt_ms() const {
-    return impl_->mesh_ ? &impl_->mesh_->pings.rtt_ms() : nullptr;
-}
-
-const telemetry::OpenSpan* Node::pinging(const base::EndpointId& peer) const {
-    return impl_->mesh_ ? impl_->mesh_->pings.asking(peer) : nullptr;
 }
 
 }  // namespace grapevine::node

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "node/node_impl.hpp"
+#include "node/node.hpp"
 
 namespace grapevine::node {
 
@@ -13,7 +13,7 @@ constexpr std::size_t kWitnessGateways = 2;  // Of kWitnessesMax.
 
 }  // namespace
 
-void Node::Impl::announce_addrs() {
+void Node::announce_addrs() {
     std::vector<wire::TransportAddr> all;
     all.insert(all.end(), relays_.begin(), relays_.end());
     for (const auto& addr : observed_.to_announce())
@@ -27,88 +27,64 @@ void Node::Impl::announce_addrs() {
     if (mesh_) mesh_->directory.set_addrs(std::move(all), now_, work_.directory);
 }
 
-void Node::Impl::observe(const base::EndpointId& by, const base::SocketAddr& address, paths::Vantage vantage) {
+void Node::set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
+    const Input input(*this, now);
+    addrs_ = addrs;
+    observed_.set_own(addrs);
+    announce_addrs();
+}
+
+void Node::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {
+    const Input input(*this, now);
+    if (relays.size() > kRelaysAnnouncedMax) relays.resize(kRelaysAnnouncedMax);
+    if (!relays.empty() && !known_relays_version_) known_relays_version_ = 0;
+    relays_ = std::move(relays);
+    announce_addrs();
+}
+
+void Node::observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now,
+                   paths::Vantage vantage) {
+    if (left_) return;
+    const Input input(*this, now);
     observed_.observe(by, address, vantage);
     announce_addrs();
 }
 
-void Node::set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now, Effects& out) {
-    impl_->addrs_ = addrs;
-    impl_->observed_.set_own(addrs);
-    impl_->handle(now, out, [&] { impl_->announce_addrs(); });
-}
-
-void Node::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now, Effects& out) {
-    if (relays.size() > kRelaysAnnouncedMax) relays.resize(kRelaysAnnouncedMax);
-    if (!relays.empty() && !impl_->known_relays_version_) impl_->known_relays_version_ = 0;
-    impl_->relays_ = std::move(relays);
-    impl_->handle(now, out, [&] { impl_->announce_addrs(); });
-}
-
-void Node::observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now, Effects& out,
-                   paths::Vantage vantage) {
-    if (!impl_->left_) impl_->handle(now, out, [&] { impl_->observe(by, address, vantage); });
-}
-
-void Node::forget_observer(const base::EndpointId& peer) {
-    impl_->observed_.forget(peer);
-}
-
-void Node::seek_paths(const base::EndpointId& peer, base::TimePoint now, Effects& out,
-                      const std::optional<base::SocketAddr>& fresh) {
-    if (!impl_->mesh_ || impl_->left_) return;
-    impl_->handle(now, out, [&] { impl_->mesh_->punching.seek(peer, fresh, impl_->work_); });
-}
-
-void Node::forget_observers() {
-    impl_->observed_.clear();
+void Node::seek_paths(const base::EndpointId& peer, base::TimePoint now, const std::optional<base::SocketAddr>& fresh) {
+    if (!mesh_ || left_) return;
+    const Input input(*this, now);
+    mesh_->punching.seek(peer, fresh, work_);
 }
 
 void Node::set_local_addrs(const std::vector<base::SocketAddr>& addrs) {
-    impl_->book_.set_own(addrs);
-    impl_->observed_.set_local(addrs);
-}
-
-paths::RelayAddrs& Node::relay_addrs() {
-    return impl_->book_.relays();
-}
-
-const paths::RelayAddrs& Node::relay_addrs() const {
-    return impl_->book_.relays();
+    book_.set_own(addrs);
+    observed_.set_local(addrs);
 }
 
 std::vector<wire::TransportAddr> Node::announced() const {
-    return impl_->announced_.value_or(std::vector<wire::TransportAddr>());
+    return announced_.value_or(std::vector<wire::TransportAddr>());
 }
 
-const paths::ObservedAddresses& Node::observed() const {
-    return impl_->observed_;
-}
-
-void Node::Impl::look_up(const base::EndpointId& peer, base::TimePoint now) {
+void Node::look_up(const base::EndpointId& peer, base::TimePoint now) const {
     const directory::Entry* entry = mesh_ && peer != self_ ? mesh_->directory.find(peer) : nullptr;
     if (entry != nullptr && !book_.vouches(paths::AddressSource::directory, peer, now))
         book_.learn(peer, entry->digest().addrs, paths::AddressSource::directory, now);
 }
 
 std::vector<base::SocketAddr> Node::candidates(const base::EndpointId& peer, base::TimePoint now) const {
-    impl_->look_up(peer, now);
-    return impl_->book_.to_dial(peer, now);
+    look_up(peer, now);
+    return book_.to_dial(peer, now);
 }
 
 std::vector<paths::Candidate> Node::addresses(const base::EndpointId& peer, base::TimePoint now) const {
-    impl_->look_up(peer, now);
-    return impl_->book_.candidates(peer, now);
-}
-
-void Node::learn_address(const wire::EndpointAddr& addr, base::TimePoint now) {
-    impl_->book_.learn(addr.id, addr.addrs, paths::AddressSource::ticket, now);
+    look_up(peer, now);
+    return book_.candidates(peer, now);
 }
 
 // Those of its neighbours that are ours as well, else some of its own: these know for sure how to reach it. The dial to
 // one of them may ask for introductions in turn. So that this does not go on through all the dead of a mass failure,
 // only a probe goes that far for a member that is probably dead.
-std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId& peer) {
+std::vector<base::EndpointId> Node::introducers_to(const base::EndpointId& peer) {
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
     std::vector<base::EndpointId> common, others;
@@ -122,47 +98,28 @@ std::vector<base::EndpointId> Node::Impl::introducers_to(const base::EndpointId&
     return chosen;
 }
 
-void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
-    if (!impl_->mesh_ || impl_->left_) return;
-    impl_->handle(now, out, [&] {
-        for (const auto& via : impl_->introducers_to(peer))
-            impl_->mesh_->punching.introduce(via, peer, impl_->work_);
-    });
+void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now) {
+    if (!mesh_ || left_) return;
+    const Input input(*this, now);
+    for (const auto& via : introducers_to(peer))
+        mesh_->punching.introduce(via, peer, work_);
 }
 
 const KnownRelays& Node::known_relays() const {
-    std::optional<std::uint64_t>& version = impl_->known_relays_version_;
-    if (!impl_->mesh_ || !version || version == directory_version()) return impl_->known_relays_;
-    version = directory_version();
+    std::optional<std::uint64_t>& version = known_relays_version_;
+    if (!mesh_ || !version || version == mesh_->directory.version()) return known_relays_;
+    version = mesh_->directory.version();
     RelayCensus census;
-    for (const auto& [id, entry] : impl_->mesh_->directory.entries()) {
+    for (const auto& [id, entry] : mesh_->directory.entries()) {
         const bool is_gateway = entry.digest().type == kGatewayType;
         census.add(id, entry.digest().addrs, is_gateway ? RelayCensus::Role::gateway : RelayCensus::Role::other);
     }
-    impl_->known_relays_ = {census.relays(), census.nodes_without()};
-    return impl_->known_relays_;
-}
-
-std::vector<KnownRelay> Node::relays_of_others() const {
-    if (!impl_->mesh_ || impl_->mesh_->config.type != kGatewayType) return {};
-    RelayCensus census;
-    std::set<base::EndpointId> barred;
-    for (const auto& [name, mesh] : impl_->mesh_->fabric.backbone().table().meshes()) {
-        if (name == impl_->mesh_->config.mesh) continue;
-        const bool is_barred = mesh.authority && !impl_->mesh_->admission.authority_of_visit(name);
-        for (const auto& [id, speaker] : mesh.speakers)
-            for (const wire::EndpointAddr& gateway : speaker.summary.gateways) {
-                census.add(gateway.id, gateway.addrs, RelayCensus::Role::gateway);
-                if (is_barred) barred.insert(gateway.id);
-            }
-    }
-    std::vector<KnownRelay> relays = census.relays();
-    std::erase_if(relays, [&](const KnownRelay& relay) { return relay.server && barred.contains(*relay.server); });
-    return relays;
+    known_relays_ = {census.relays(), census.nodes_without()};
+    return known_relays_;
 }
 
 // The same ones as long as they are members: who is asked again may know more.
-void Node::Impl::choose_witness_gateways() {
+void Node::choose_witness_gateways() {
     std::erase_if(witness_gateways_, [&](const auto& id) { return mesh_->directory.find(id) == nullptr; });
     std::vector<base::EndpointId> others;
     for (const auto& [id, entry] : mesh_->directory.entries())
@@ -176,7 +133,7 @@ void Node::Impl::choose_witness_gateways() {
 
 // Whom this node chose itself: neighbours that it dialled, those first that the peer is connected with as it says, and
 // gateways, which most others reach.
-std::vector<base::EndpointId> Node::Impl::witnesses_of(const base::EndpointId& peer) {
+std::vector<base::EndpointId> Node::witnesses_of(const base::EndpointId& peer) {
     choose_witness_gateways();
     const directory::Entry* entry = mesh_->directory.find(peer);
     std::vector<base::EndpointId> witnesses, others;
@@ -198,37 +155,25 @@ std::vector<base::EndpointId> Node::Impl::witnesses_of(const base::EndpointId& p
     return witnesses;
 }
 
-void Node::locate(const base::EndpointId& who, base::TimePoint now, Effects& out) {
-    if (!impl_->mesh_ || impl_->left_) return;
-    impl_->handle(now, out, [&] {
-        for (const auto& witness : impl_->witnesses_of(who))
-            impl_->mesh_->punching.locate(witness, who, impl_->work_);
-        if (who != impl_->self_ && !is_member(who)) impl_->ask_foreign_witnesses(who);
-    });
-}
-
-void Node::Impl::ask_foreign_witnesses(const base::EndpointId& peer) {
-    const std::string* mesh = mesh_->admission.mesh_of(peer);
-    if (mesh == nullptr || mesh_->witness_questions.size() >= kLocatesMax) return;
-    const fabric::QuestionId question = mesh_->fabric.next_question();
-    mesh_->witness_questions[question] = peer;
-    mesh_->admission.at(now_);
-    mesh_->fabric.resolver().ask(question, *mesh + '.' + std::string(kGatewayType), now_ + kDeliveryQuestionMax, now_,
-                                 work_.resolver);
+void Node::locate(const base::EndpointId& who, base::TimePoint now) {
+    if (!mesh_ || left_) return;
+    const Input input(*this, now);
+    for (const auto& witness : witnesses_of(who))
+        mesh_->punching.locate(witness, who, work_);
 }
 
 // They may also be the first to see this node from outside of its own network.
-bool Node::Impl::on_witness_question(const fabric::Done& done) {
-    const auto asked = mesh_->witness_questions.extract(done.question);
-    if (asked.empty()) return false;
+void Node::locate_through(const std::vector<base::EndpointId>& gateways, const base::EndpointId& who,
+                          base::TimePoint now) {
+    if (!mesh_ || left_) return;
+    const Input input(*this, now);
     const bool knows_router = observed_.is_seen_from_outside() && observed_.mapping() != paths::NatMapping::unknown;
     std::size_t witnesses = 0;
-    for (const fabric::Candidate& gateway : done.outcome.candidates) {
-        if (gateway.id == asked.mapped() || left_ || ++witnesses > kWitnessGateways) continue;
-        if (!knows_router) mesh_->punching.locate(gateway.id, self_, work_);
-        mesh_->punching.locate(gateway.id, asked.mapped(), work_);
+    for (const base::EndpointId& gateway : gateways) {
+        if (gateway == who || ++witnesses > kWitnessGateways) continue;
+        if (!knows_router) mesh_->punching.locate(gateway, self_, work_);
+        mesh_->punching.locate(gateway, who, work_);
     }
-    return true;
 }
 
 }  // namespace grapevine::node

@@ -1,9 +1,9 @@
-// What a node does against peers that flood its own topics: rules 9 and 10 of node.hpp.
+// What a node does against peers that flood its own topics.
 
 #include <algorithm>
 
 #include "base/strangers.hpp"
-#include "node/node_impl.hpp"
+#include "node/node.hpp"
 
 namespace grapevine::node {
 
@@ -17,40 +17,39 @@ const wire::Gossip* content_of(const wire::TopicMessage& message) {
 
 }  // namespace
 
-bool Node::Impl::takes_gossip(const base::EndpointId& from, const base::TopicId& topic,
-                              const wire::TopicMessage& message) {
+bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic, const wire::TopicMessage& message) {
     const Topic* joined = gossip_.find(topic);
     const bool is_neighbor = joined != nullptr && joined->membership().is_active(from);
-    if (!passes(from, admission::FrameClass::statement)) {
+    if (!is_within_rate(from, admission::FrameClass::statement)) {
         const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
         return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
     }
     // Strangers have a limit together, since each of them may be many.
     const bool is_stray = !is_neighbor && std::holds_alternative<wire::BroadcastMessage>(message);
-    if (!is_stray || (mesh_->admission.closed() && mesh_->admission.is_member(from))) return true;
+    if (!is_stray || (gate_ != nullptr && gate_->is_closed() && gate_->is_member(from))) return true;
     if (strays_.take(base::strangers::kStrayBroadcasts, now_)) return true;
-    ++service_counters_.refused_stray;
+    ++refusals_.stray;
     return false;
 }
 
-bool Node::Impl::has_merit(const base::EndpointId& from, const wire::TopicMessage& message) {
+bool Node::is_valid_gossip(const base::EndpointId& from, const wire::TopicMessage& message) {
     const wire::Gossip* gossip = content_of(message);
     const Topic* topic = gossip_.find(mesh_->topic);
     if (gossip == nullptr || topic == nullptr || topic->broadcast().store().seen(gossip->id, now_)) return true;
     if (gossip->scope.kind != wire::ScopeKind::swarm) {  // The accused would never hear of such an accusation.
-        ++service_counters_.refused_stray;
+        ++refusals_.stray;
         return false;
     }
     const base::Bytes& content = gossip->content;
-    const bool is_notice = !content.empty() && content.front() == wire::kNoticeKind;
-    const directory::Merit merit =
-        is_notice ? mesh_->publications.merit(content) : mesh_->directory.merit(content, now_);
-    if (merit == directory::Merit::doubtful) return passes(from, admission::FrameClass::doubtful);
-    return merit == directory::Merit::good;
+    Service* service = service_for(content);
+    const directory::ValidationResult validity =
+        service != nullptr ? service->validate_gossip(content) : mesh_->directory.validate(content, now_);
+    if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, admission::FrameClass::doubtful);
+    return validity == directory::ValidationResult::good;
 }
 
 // A flooder's digests may claim any address. So every other try is for members that this node has reached before.
-void Node::Impl::resist_eclipse() {
+void Node::resist_eclipse() {
     const Topic* topic = now_ < mesh_->resist_at ? nullptr : gossip_.find(mesh_->topic);
     const auto crowd = topic == nullptr ? std::nullopt : topic->membership().crowded_by(now_);
     if (!crowd) return;

@@ -21,10 +21,7 @@ base::TimePoint at(base::Duration since_start) {
 
 class NodeTest : public ::testing::Test {
 protected:
-    NodeTest() : secret_(key(1)), node_(config(), secret_, rng_, ledger_) {
-        Effects out;
-        node_.start({}, at(0s), out);
-    }
+    NodeTest() : secret_(key(1)), node_(config(), secret_, rng_, ledger_, out_) { node_.start({}, at(0s)); }
     static Config config() {
         Config config;
         config.mesh = MeshConfig{};
@@ -33,9 +30,9 @@ protected:
         return config;
     }
     Effects receive(const base::EndpointId& from, wire::MembershipMessage message, base::Duration when) {
-        Effects out;
-        node_.on_gossip(from, Node::topic_of_mesh("mesh1"), wire::TopicMessage(std::move(message)), at(when), out);
-        return out;
+        out_.clear();
+        node_.on_gossip(from, Node::topic_of_mesh("mesh1"), wire::TopicMessage(std::move(message)), at(when));
+        return out_;
     }
     // How many Neighbor messages went to `to`.
     static std::size_t answers(const Effects& effects, const base::EndpointId& to) {
@@ -52,10 +49,11 @@ protected:
     base::Rng rng_{3};
     telemetry::Ledger ledger_;
     base::SecretKey secret_;
+    Effects out_;
     Node node_;
 };
 
-TEST_F(NodeTest, AJoinIsAlwaysAnsweredOnceAlsoFromANeighborThatRestarted) {  // Rule 7.
+TEST_F(NodeTest, AJoinIsAlwaysAnsweredOnceAlsoFromANeighborThatRestarted) {
     const base::EndpointId peer = key(2).id();
     EXPECT_EQ(answers(receive(peer, wire::Join{wire::PeerData{}}, 0s), peer), 1U);
     EXPECT_EQ(answers(receive(peer, wire::Join{wire::PeerData{}}, 500ms), peer), 1U);

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,21 +18,14 @@
 #include "base/overloaded.hpp"
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
-#include "delivery/delivery_types.hpp"
-#include "delivery/publication_types.hpp"
-#include "fabric/question.hpp"
+#include "directory/directory_types.hpp"
 #include "node/exchange.hpp"
-#include "node/watch_types.hpp"
 #include "paths/known_peers.hpp"
 #include "telemetry/metric_catalogue.hpp"
 #include "wire/addr.hpp"
 #include "wire/digest.hpp"
 #include "wire/gossip.hpp"
 #include "wire/mesh.hpp"
-
-namespace grapevine::directory {
-class StatementPool;
-}
 
 namespace grapevine::node {
 
@@ -84,13 +78,13 @@ struct MeshConfig {
     base::VerificationMemo* verified = nullptr;
     AdmissionConfig admission{};
     wire::Release release{};                         // Of the program, told to others.
-    KnownPeers known{};                              // As known_peers() of this node's former life said.
+    KnownPeers known{};                              // As known_peers() of this node's former incarnation said.
     directory::StatementPool* statements = nullptr;  // As `verified`; null: each node stores every digest itself.
     base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
 };
 
 struct Judgement {
-    Standing standing = Standing::outsider;
+    PeerRole standing = PeerRole::outsider;
     std::string why{};     // Of an outsider, for this node's own log.
     std::string words{};   // What the outsider is told.
     bool is_busy = false;  // It says too many hellos: nothing was judged.
@@ -118,12 +112,19 @@ struct AbandonPeer {  // The peer is dead, does not answer, or has no place here
 struct ProbePeer {  // Send an ack-eliciting packet over the link.
     base::EndpointId peer;
 };
-struct ProbeSession {  // The session to the peer may be with a former life, or under way to where it was.
+struct ProbeSession {  // The session to the peer may be with a former incarnation, or under way to where it was.
     base::EndpointId peer;
-    bool another_life = false;  // By a word of the peer: what comes from there is its newest connection.
+    bool another_incarnation = false;  // By a word of the peer: what comes from there is its newest connection.
 };
 struct CloseSessions {  // It is not admitted, or not any more; without a peer: nobody is.
     std::optional<base::EndpointId> peer;
+};
+// A session for the streams of services (transport/streams.hpp), until it is released.
+struct HoldSession {
+    base::EndpointId peer;
+};
+struct FreeSession {
+    base::EndpointId peer;
 };
 // Addresses at which a connected peer waits (hole_punching.hpp).
 struct SuggestPaths {
@@ -131,10 +132,6 @@ struct SuggestPaths {
     std::vector<base::SocketAddr> addresses;
     wire::OuterPorts ports = wire::OuterPorts::untold;
     std::optional<base::SocketAddr> fresh{};
-};
-// Gateways said anew where a node of another mesh is that did not answer (Node::look_again).
-struct FoundAgain {
-    base::EndpointId peer;
 };
 // A peer asks where this node sees somebody: send wire::Located.
 struct TellWhere {
@@ -154,14 +151,6 @@ struct WasLocated {
 struct OpenNats {
     std::vector<base::SocketAddr> addresses;
     base::EndpointId who;
-};
-// How the mesh is closed at present.
-struct AdmissionView {
-    std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
-    std::optional<base::EndpointId> second_authority;
-    base::Bytes ticket;                 // The own one, as signed.
-    std::vector<base::Bytes> lists;     // Of revocations, as signed: one an authority, the first authority's first.
-    std::vector<base::Bytes> visits{};  // Tickets for other meshes.
 };
 
 // To the layer above.
@@ -188,33 +177,6 @@ struct SeedRetry {
     std::uint32_t attempt = 0;
     base::Duration delay{};
     std::string reason;
-};
-// A closed mesh has a newer list of revocations: to be kept over a restart.
-struct RevocationsLearned {
-    base::Bytes envelope;
-};
-// This node has another ticket, for its own mesh or for one to visit: to be kept over a restart.
-struct TicketReplaced {
-    base::Bytes envelope;
-};
-// The tickets of other authorities count from now on: to be kept over a restart.
-struct AuthoritiesChanged {
-    std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
-    std::optional<base::EndpointId> second_authority;
-};
-// What whoever runs the node of a closed mesh wants to read in its log.
-enum class AdmissionEvent : std::uint8_t {
-    denied,       // Somebody was not admitted. Not every one is told; all are counted.
-    put_out,      // A peer is not admitted any more.
-    refused,      // A peer of the own mesh does not admit this node; the text is the peer's.
-    ticket_ends,  // The own ticket expires soon.
-    own_expired,  // The own ticket has expired, or
-    own_revoked,  // was revoked: others refuse this node from now on.
-};
-struct AdmissionNews {
-    AdmissionEvent event = AdmissionEvent::denied;
-    base::EndpointId peer;
-    std::string text;
 };
 enum class NeighborChange : std::uint8_t { up, down };
 struct TopicNeighborChanged {  // The application's topics.
@@ -246,19 +208,12 @@ struct PingDone {
     std::optional<base::Duration> clock_ahead{};  // The peer's clock minus ours; absent unless both record traces.
 };
 
-using Event =
-    std::variant<PingDone, RevocationsLearned, TicketReplaced, AuthoritiesChanged, AdmissionNews, DirectoryChanged,
-                 SuspicionChanged, SeedRetry, TopicNeighborChanged, MeshNeighborChanged, TopicReceived,
-                 delivery::Finished, delivery::RoomAgain, delivery::Handle, delivery::HandlerLate, fabric::Done,
-                 fabric::MeshAppeared, fabric::MeshGone, fabric::Lied, delivery::Published, delivery::Missed,
-                 delivery::PublishRoom, WatchedChanged, WatchSourceChanged, WatchLied>;
+using Event = std::variant<PingDone, DirectoryChanged, SuspicionChanged, SeedRetry, TopicNeighborChanged,
+                           MeshNeighborChanged, TopicReceived>;
 
-using Effect =
-    std::variant<Event, SendMessage, FinishTopic, DropPeer, AbandonPeer, ProbePeer, ProbeSession, CloseSessions,
-                 BeginExchange, SendFrame, EndExchange, SuggestPaths, FoundAgain, OpenNats, TellWhere, WasLocated,
-                 delivery::WantSession, delivery::ReleaseSession, delivery::SendDeliver, delivery::SendOpenStream,
-                 delivery::SendLarge, delivery::TakePayload, delivery::SendOutcome, delivery::SendWindow, TakeStream,
-                 StreamDecided, SayOnStream, ResetStream>;
+using Effect = std::variant<Event, SendMessage, FinishTopic, DropPeer, AbandonPeer, ProbePeer, ProbeSession,
+                            CloseSessions, HoldSession, FreeSession, BeginExchange, SendFrame, EndExchange,
+                            SuggestPaths, OpenNats, TellWhere, WasLocated>;
 using Effects = std::vector<Effect>;
 
 // The effect of this kind, or the event within, or null.
@@ -291,7 +246,12 @@ struct DirectoryRow {
     bool is_cut_off = false;  // No chain of neighbours leads to it: it may be dead.
 };
 
+// How a member is known, as users read it: "self", "gossip" or "sync".
+std::string text_of(directory::Source source);
+DirectoryRow to_row(directory::Row& row);
+
 // A named counter ("gossip.duplicates"); telemetry/metric_catalogue.hpp says what each is exported as.
-using telemetry::Figure;
+using telemetry::NamedCounter;
+void append(std::vector<NamedCounter>& figures, std::string_view prefix, std::initializer_list<NamedCounter> own);
 
 }  // namespace grapevine::node

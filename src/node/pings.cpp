@@ -94,8 +94,8 @@ void Pings::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& fra
 
 void Pings::on_peer_up(const Peer& peer, base::TimePoint, Work& work) {
     if (peer.remote.port == 0 || paths::is_relayed(peer.remote)) return;
-    work.tell(
-        BeginExchange{work.next_exchange(), peer.id, wire::ObservedAddress{peer.remote}, Last::yes, Way::existing});
+    work.tell(BeginExchange{work.next_exchange(), peer.id, wire::ObservedAddress{peer.remote}, Last::yes,
+                            SessionChoice::existing});
 }
 
 // Only who asked in a trace is told the times: an untraced frame stays what it was.

@@ -18,7 +18,6 @@ base::SocketAddr address(std::uint8_t n) {
 
 class PingsTest : public ::testing::Test {
 protected:
-    PingsTest() { work_.set_out(out_); }
     void receive(const Peer& from, ExchangeId exchange, wire::MeshFrame frame) {
         ASSERT_TRUE(pings_.terms(frame));
         pings_.on_frame(from, exchange, frame, now_, work_);
@@ -32,8 +31,8 @@ protected:
     Tracer tracer_{nullptr, id(1), {}, {}};
     paths::ObservedAddresses observed_;
     Pings pings_{id(1), nullptr, tracer_, rng_, observed_};
-    Work work_;
     Effects out_;
+    Work work_{out_};
     base::TimePoint now_ = base::TimePoint{} + 1s;
 };
 
@@ -45,7 +44,7 @@ TEST_F(PingsTest, APongEndsItsPingOnce) {
     const ExchangeId exchange = begun->exchange;
     const std::uint64_t nonce = std::get<wire::Ping>(begun->frame).nonce;
     now_ += 30ms;
-    receive({id(2), Standing::member}, exchange, wire::Pong{nonce});
+    receive({id(2), PeerRole::member}, exchange, wire::Pong{nonce});
     const auto* done = last<PingDone>();
     ASSERT_NE(done, nullptr);
     EXPECT_EQ(done->request, request);
@@ -53,7 +52,7 @@ TEST_F(PingsTest, APongEndsItsPingOnce) {
     out_.clear();
     pings_.on_exchange_over(id(2), exchange, {}, now_, work_);
     EXPECT_TRUE(out_.empty());
-    receive({id(2), Standing::member}, exchange, wire::Pong{nonce});
+    receive({id(2), PeerRole::member}, exchange, wire::Pong{nonce});
     ASSERT_NE(last<EndExchange>(), nullptr);
     EXPECT_EQ(last<EndExchange>()->cause, EndCause::violated);
 }
@@ -67,12 +66,12 @@ TEST_F(PingsTest, APingWithoutAnAnswerSaysWhy) {
 }
 
 TEST_F(PingsTest, EachSideTellsTheOtherWhereItSeesIt) {
-    pings_.on_peer_up({id(2), Standing::visitor, address(2), 1ms}, now_, work_);
+    pings_.on_peer_up({id(2), PeerRole::visitor, address(2), 1ms}, now_, work_);
     const auto* said = last<BeginExchange>();
     ASSERT_NE(said, nullptr);
     EXPECT_EQ(said->frame, wire::MeshFrame(wire::ObservedAddress{address(2)}));
-    EXPECT_EQ(said->way, Way::existing) << "nobody is dialled for it";
-    receive({id(2), Standing::visitor, address(2), 1ms}, ExchangeId{1}, wire::ObservedAddress{address(9)});
+    EXPECT_EQ(said->way, SessionChoice::existing) << "nobody is dialled for it";
+    receive({id(2), PeerRole::visitor, address(2), 1ms}, ExchangeId{1}, wire::ObservedAddress{address(9)});
     EXPECT_EQ(observed_.all(), (std::deque<paths::ObservedAddresses::Observation>{{id(2), address(9)}}));
     ASSERT_NE(last<EndExchange>(), nullptr);
     EXPECT_EQ(last<EndExchange>()->cause, EndCause::finished);

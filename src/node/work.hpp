@@ -1,25 +1,21 @@
 #pragma once
 
-// What is still to be done of an input (base/effect_queue.hpp). With each step the queue keeps the span that it belongs
-// to (tracer.hpp).
+// The node's queue of work (base/effect_queue.hpp). What a core or a service wants done becomes a step at its end, so
+// nothing calls back into what called it. With each step the queue keeps the span that it belongs to (tracer.hpp).
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "admission/admission_types.hpp"
 #include "base/bytes.hpp"
 #include "base/effect_queue.hpp"
 #include "base/ids.hpp"
-#include "delivery/delivery_types.hpp"
-#include "delivery/publication_types.hpp"
 #include "directory/directory_types.hpp"
-#include "fabric/fabric_types.hpp"
-#include "fabric/question.hpp"
 #include "node/gossip.hpp"
-#include "node/mesh_watches.hpp"
 #include "node/node_types.hpp"
 #include "node/tracer.hpp"
 #include "paths/link_monitor.hpp"
@@ -37,17 +33,11 @@ struct DirectoryWork {
     directory::Effects effects;
     std::optional<base::EndpointId> told_by;
 };
-// The peer said hello in its present life, or why not (mesh_admission.hpp, rule 3).
+// The end of Overlay::introduce().
 struct Introduced {
     base::EndpointId peer;
     std::string error;
 };
-// A peer's list of revocations, unexamined.
-struct ListCame {
-    base::EndpointId peer;
-    base::Bytes envelope;
-};
-
 // Some peer said at which address it sees this node.
 struct AddressObserved {};
 // A member that was cut off has answered a probe.
@@ -55,11 +45,19 @@ struct MemberFound {
     base::EndpointId id;
 };
 
+// The effects of one core of a service, whose type the kernel does not know. See Outputs.
+class Lane {
+public:
+    [[nodiscard]] virtual bool close_step() = 0;  // False: nothing was wanted.
+    virtual void run_step() = 0;
+
+protected:
+    ~Lane() = default;
+};
+
 class Work {
     using Queue = base::EffectQueue<Tracer::Cause, GossipEffects, paths::LinkEffects, SeedWork, DirectoryWork,
-                                    admission::Effects, fabric::Effects, fabric::ResolverEffects,
-                                    delivery::OutboxEffects, delivery::InboxEffects, delivery::PublicationEffects,
-                                    WatchEffects, Introduced, ListCame, AddressObserved, MemberFound>;
+                                    Introduced, AddressObserved, MemberFound, Lane*>;
     Queue queue_;
 
 public:
@@ -67,26 +65,18 @@ public:
     paths::LinkEffects& links = queue_.wanted<paths::LinkEffects>();
     directory::Effects directory;
     std::optional<base::EndpointId> told_by;  // Of these.
-    admission::Effects& admission = queue_.wanted<admission::Effects>();
-    fabric::Effects& fabric = queue_.wanted<fabric::Effects>();
-    fabric::ResolverEffects& resolver = queue_.wanted<fabric::ResolverEffects>();
-    delivery::OutboxEffects& outbox = queue_.wanted<delivery::OutboxEffects>();
-    delivery::InboxEffects& inbox = queue_.wanted<delivery::InboxEffects>();
-    delivery::PublicationEffects& publications = queue_.wanted<delivery::PublicationEffects>();
-    WatchEffects& watches = queue_.wanted<WatchEffects>();
 
-    Work() = default;
+    // `out` outlives this.
+    explicit Work(Effects& out) : out_(out) {}
     Work(const Work&) = delete;
     Work& operator=(const Work&) = delete;
 
     // For the layers around the node; in the order of the calls.
     template <typename E>
     void tell(E&& effect) {
-        out_->emplace_back(std::forward<E>(effect));
+        out_.emplace_back(std::forward<E>(effect));
     }
-    [[nodiscard]] Effects& out() { return *out_; }
-    // Where that goes, for one input.
-    void set_out(Effects& out) { out_ = &out; }
+    void add(Lane& lane) { lanes_.push_back(&lane); }
 
     // Of this node's own exchanges.
     [[nodiscard]] ExchangeId next_exchange() { return ExchangeId{last_exchange_ += 2}; }
@@ -97,13 +87,8 @@ public:
         queue_.post<paths::LinkEffects>(cause);
         if (!directory.empty()) post(DirectoryWork{std::exchange(directory, {}), told_by}, cause);
         told_by.reset();
-        queue_.post<admission::Effects>(cause);
-        queue_.post<fabric::Effects>(cause);
-        queue_.post<fabric::ResolverEffects>(cause);
-        queue_.post<delivery::OutboxEffects>(cause);
-        queue_.post<delivery::InboxEffects>(cause);
-        queue_.post<delivery::PublicationEffects>(cause);
-        queue_.post<WatchEffects>(cause);
+        for (Lane* lane : lanes_)
+            if (lane->close_step()) post(lane, cause);
     }
     template <typename Step>
     void post(Step step, const Tracer::Cause& cause) {
@@ -117,8 +102,43 @@ public:
     }
 
 private:
-    Effects* out_ = nullptr;
+    Effects& out_;
+    std::vector<Lane*> lanes_;
     std::uint64_t last_exchange_ = 0;
+};
+
+// A vector of effects that a service passes to one of its cores as `out`. What the core appends is handed to
+// `carry_out` in a later step. It must live as long as the node is driven.
+template <typename Wanted>
+class Outputs final : private Lane {
+public:
+    Outputs(Work& work, std::function<void(Wanted&)> carry_out) : carry_out_(std::move(carry_out)) { work.add(*this); }
+    Outputs(const Outputs&) = delete;
+    Outputs& operator=(const Outputs&) = delete;
+    ~Outputs() = default;
+
+    operator Wanted&() { return wanted_; }  // NOLINT(*-explicit-*)
+    Wanted* operator->() { return &wanted_; }
+
+private:
+    static constexpr std::size_t kKeptMax = 8;  // Effects for which an empty vector keeps its memory.
+
+    bool close_step() override {
+        if (wanted_.empty()) return false;
+        steps_.push_back(std::exchange(wanted_, std::exchange(spare_, {})));
+        return true;
+    }
+    void run_step() override {
+        Wanted step = std::move(steps_.front());
+        steps_.pop_front();
+        carry_out_(step);
+        step.clear();
+        if (step.capacity() <= kKeptMax) spare_ = std::move(step);
+    }
+
+    std::function<void(Wanted&)> carry_out_;
+    Wanted wanted_, spare_;
+    std::deque<Wanted> steps_;
 };
 
 }  // namespace grapevine::node

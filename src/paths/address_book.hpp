@@ -8,11 +8,11 @@
 //     for. Only observed addresses add up, since each connection shows one.
 //  2. An address lives while some source vouches for it. Peer data from gossip lasts 5 minutes, as in iroh; an observed
 //     address an hour; a digest's as long as the digest may be remembered (24 h); a ticket's, and one from a former
-//     life of this node, for ever. Addresses for which nobody vouches any more are the last resort: they go when there
-//     is another one, and not before, since a peer without any address cannot be found again.
-//  3. Order of candidates: the most recent success first; then by source: observed, directory, ticket, former life,
-//     peer data, hearsay; then the likeliest to lead there from this machine (likelihood.hpp); then by the address
-//     itself, so that every replay dials in the same order.
+//     incarnation of this node, for ever. Addresses for which nobody vouches any more are the last resort: they go when
+//     there is another one, and not before, since a peer without any address cannot be found again.
+//  3. Order of candidates: the most recent success first; then by source: observed, directory, ticket, former
+//     incarnation, peer data, hearsay; then the likeliest to lead there from this machine (likelihood.hpp); then by the
+//     address itself, so that every replay dials in the same order.
 //  4. Who was at an address of this machine is on this machine, as a rule. When the machine loses that address, such a
 //     peer is still at its port, so it is tried at loopback, too: the nodes of a laptop that moves to another network
 //     find each other although all addresses that they know of each other ended at once.

@@ -4,7 +4,7 @@
 // DNS on the local network, pkarr or the DNS, gives hints: who may be where, for how long. This class decides which of
 // them are tried. docs/finding.md tells how to add a way.
 //
-// A hint is hearsay. Whoever answers proves its key in the handshake, so a false hint can only waste time, or have
+// A hint is unverified. Whoever answers proves its key in the handshake, so a false hint can only waste time, or have
 // packets sent to somebody who never asked for them. Rules against both, with their reasons:
 //  1. A hint is tried only if somebody needs it:
 //     - its node is looked for: a seed of which no address answers;

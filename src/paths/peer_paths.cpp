@@ -97,28 +97,28 @@ PeerPaths::Path* PeerPaths::add(Peer& peer, const Route& route) {
 }
 
 // Rule 7.
-bool PeerPaths::may_send_hearsay(base::SocketAddr to, base::TimePoint now) {
+bool PeerPaths::may_send_unverified(base::SocketAddr to, base::TimePoint now) {
     to.port = 0;
     if (to.family == base::IpFamily::v6) std::fill(to.ip.begin() + 8, to.ip.end(), std::uint8_t{0});
-    if (hearsay_.full() && hearsay_.find(to) == nullptr) {
-        for (auto it = hearsay_.begin(); it != hearsay_.end();)
-            it = it->second.full(now) ? hearsay_.erase(it) : std::next(it);
-        if (hearsay_.full())
-            hearsay_.erase(std::min_element(hearsay_.begin(), hearsay_.end(), [](const auto& a, const auto& b) {
-                return a.second.is_fuller_than(b.second);
-            }));
+    if (unverified_.full() && unverified_.find(to) == nullptr) {
+        for (auto it = unverified_.begin(); it != unverified_.end();)
+            it = it->second.full(now) ? unverified_.erase(it) : std::next(it);
+        if (unverified_.full())
+            unverified_.erase(
+                std::min_element(unverified_.begin(), unverified_.end(),
+                                 [](const auto& a, const auto& b) { return a.second.is_fuller_than(b.second); }));
     }
-    return hearsay_.find_or_insert(to)->take(config_.hearsay, now);
+    return unverified_.find_or_insert(to)->take(config_.unverified, now);
 }
 
 void PeerPaths::ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
-    const bool is_hearsay = !path.answered_at && !is_relayed(path.route.remote) && path.route.remote != peer.active;
+    const bool is_unverified = !path.answered_at && !is_relayed(path.route.remote) && path.route.remote != peer.active;
     const auto may_ask = [&] {
-        return path.unanswered < kHearsayQuestions && !peer.hearsay.empty(config_.hearsay_of_peer, now) &&
-               may_send_hearsay(path.route.remote, now) && peer.hearsay.take(config_.hearsay_of_peer, now);
+        return path.unanswered < kUnverifiedQuestions && !peer.unverified.empty(config_.unverified_of_peer, now) &&
+               may_send_unverified(path.route.remote, now) && peer.unverified.take(config_.unverified_of_peer, now);
     };
-    if (is_hearsay && !may_ask()) {
-        ++counters_.refused_hearsay;
+    if (is_unverified && !may_ask()) {
+        ++counters_.refused_unverified;
         path.again_at.reset();
         return;
     }
@@ -138,7 +138,7 @@ void PeerPaths::ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& ou
 
 void PeerPaths::ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     path.again_at.reset();
-    if (path.question && path.unanswered < kHearsayQuestions) ask(peer, path, now, out);
+    if (path.question && path.unanswered < kUnverifiedQuestions) ask(peer, path, now, out);
 }
 
 base::Duration PeerPaths::patience(Peer& peer) const {
@@ -160,7 +160,7 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
         ask(peer, path, now, out);
         if (out.size() > before) out.insert(out.end(), copies - 1, PathEffect(out.back()));
     };
-    if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // A lost datagram is no broken way.
+    if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // A lost datagram is no broken path.
     for (Path& path : peer.paths)
         if (path.route.remote != peer.active && (path.answered_at || is_relayed(path.route.remote))) verify(path, 1);
 }
@@ -230,16 +230,16 @@ void PeerPaths::on_port_closed(const base::EndpointId& id, std::uint16_t port) {
 void PeerPaths::open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out) {
     for (const base::SocketAddr& addr : addrs) {
         if (!can_be_a_node(addr) || is_relayed(addr)) continue;
-        if (may_send_hearsay(addr, now))
+        if (may_send_unverified(addr, now))
             out.push_back(SendProbe{Route{{}, addr}, wire::empty_path_probe()});
         else
-            ++counters_.refused_hearsay;
+            ++counters_.refused_unverified;
     }
 }
 
 void PeerPaths::open_first_router(const Route& route, base::TimePoint now, PathEffects& out) {
-    if (can_be_a_node(route.remote) && !is_relayed(route.remote) && may_send_hearsay(route.remote, now))
-        out.insert(out.end(), kHearsayQuestions, SendProbe{route, wire::empty_path_probe(), kFirstRouterOnly});
+    if (can_be_a_node(route.remote) && !is_relayed(route.remote) && may_send_unverified(route.remote, now))
+        out.insert(out.end(), kUnverifiedQuestions, SendProbe{route, wire::empty_path_probe(), kFirstRouterOnly});
 }
 
 void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {

@@ -10,27 +10,27 @@
 //  1. Each side chooses its own way: a path is good where what we send arrives. One way is active, the rest are spare.
 //     From its first probe on, all connections with a peer are steered, so that they take packets from wherever it
 //     sends.
-//  2. Nothing is sent while all is well. The active way is measured by the traffic that it carries, and a relay is kept
-//     open by its own connection.
-//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), the active way is in doubt: it
+//  2. Nothing is sent while all is well. The active path is measured by the traffic that it carries, and a relay is
+//     kept open by its own connection.
+//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), the active path is in doubt: it
 //     and the spare ones are asked, it first. If it does not answer within 1.5 round trips (between patience_min and
 //     patience_max), the best one that has answered takes its place.
 //  4. A question over another way says that the peer itself may be in doubt, so we verify ours as well. Without that,
-//     only one direction of a broken way would heal at once.
+//     only one direction of a broken path would heal at once.
 //  5. A direct path beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
 //     direct path that fails within steady_after is probably poor under load, which probes do not show. Then the relay
 //     is kept for seek_first, and four times as long after each further failure (as RFC 2439 damps routes that flap),
 //     and while the direct path is slower by patience_max.
-//  6. While only a relay leads to a peer, better ways are sought (SeekPaths): at once, then after seek_first, doubling
+//  6. While only a relay leads to a peer, better paths are sought (SeekPaths): at once, then after seek_first, doubling
 //     up to seek_max; and anew when this node is seen elsewhere than before. Two peers that are reached directly are
 //     asked each time where they see us, since a router does not tell when it gets another address. So they are where a
-//     direct way is lost and no other one answers.
-//  7. An address that has never answered is hearsay, which may name a third party: each time somebody names it, it gets
-//     kHearsayQuestions, and all such addresses of one IP address, or of one IPv6 network (/64), together no more than
-//     config.hearsay allows, whoever names them. No peer causes more than config.hearsay_of_peer allows, whatever it
-//     names. In a hole punch two suffice: the first opens our NAT, and the peer's
+//     direct path is lost and no other one answers.
+//  7. An address that has never answered is unverified, which may name a third party: each time somebody names it, it
+//     gets kUnverifiedQuestions, and all such addresses of one IP address, or of one IPv6 network (/64), together no
+//     more than config.hearsay allows, whoever names them. No peer causes more than config.unverified_of_peer allows,
+//     whatever it names. In a hole punch two suffice: the first opens our NAT, and the peer's
 //     then comes in.
-//  8. A direct way is used only with packets of a size that it was shown to carry (RFC 8899). It is measured before it
+//  8. A direct path is used only with packets of a size that it was shown to carry (RFC 8899). It is measured before it
 //     is first used, and again after each doubt, at most once in seek_first: a large question is sent, and a small one
 //     behind it. If only the small one is answered, the next smaller size is tried, so no timer has to guess how slow
 //     the link is. A way that does not carry kPacketMin is *narrow*, and any other one is better.
@@ -41,7 +41,7 @@
 // 11. Bounds: peers_max peers, of which a further one is refused, and uses the way by which it came; paths_max ways of
 //     one peer, where the oldest that never answered makes room.
 // 12. Anybody may knock: a question with a key that is no secret, whose answer is shorter and says nothing. Who answers
-//     a knock but no handshake is probably behind a narrow way. At most kKnocksAnswered are answered.
+//     a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
 
 #include <array>
 #include <cstddef>
@@ -66,7 +66,7 @@ namespace grapevine::paths {
 
 inline constexpr std::size_t kPacketMin = 1200;  // What QUIC demands of every path (RFC 9000 section 14).
 inline constexpr std::size_t kPacketMax = wire::kProbeBytesMax;
-inline constexpr std::uint8_t kHearsayQuestions = 2;
+inline constexpr std::uint8_t kUnverifiedQuestions = 2;
 inline constexpr std::uint32_t kDeafQuestions = 48;
 // Datagrams with one question to a way in doubt: if a fifth of all is lost, one of sixty good ways is left in vain.
 inline constexpr std::size_t kDoubtCopies = 4;
@@ -90,10 +90,10 @@ enum class OpenUse : std::uint8_t {
 struct PeerPathsConfig {
     std::size_t peers_max = 4096;
     std::size_t paths_max = 24;
-    base::RateLimit hearsay{10, 40};
+    base::RateLimit unverified{10, 40};
     // What one peer may cause: two hole punches at once, each with paths_max / 2 addresses, and one every few seconds.
-    base::RateLimit hearsay_of_peer{10, 60};
-    std::size_t hearsay_ips_max = 1024;  // Whose budget is known. The fullest one is forgotten first.
+    base::RateLimit unverified_of_peer{10, 60};
+    std::size_t unverified_ips_max = 1024;  // Whose budget is known. The fullest one is forgotten first.
     base::Duration again = std::chrono::milliseconds(150);  // Until a question is repeated.
     base::Duration patience_min = std::chrono::milliseconds(20);
     base::Duration patience_max = std::chrono::milliseconds(300);
@@ -166,7 +166,7 @@ struct PathRow {
 struct PeerPathsCounters {
     std::uint64_t questions_sent = 0, questions_received = 0, answers_received = 0;
     std::uint64_t moved = 0, lost = 0;
-    std::uint64_t refused_full = 0, refused_hearsay = 0;
+    std::uint64_t refused_full = 0, refused_unverified = 0;
     std::uint64_t dropped_stranger = 0, dropped_forged = 0, dropped_late = 0;
     friend bool operator==(const PeerPathsCounters&, const PeerPathsCounters&) = default;
 };
@@ -176,7 +176,7 @@ public:
     using Session = std::uint64_t;  // A connection with the peer; never used again.
 
     PeerPaths(const PeerPathsConfig& config, base::Rng& rng)
-        : config_(config), rng_(rng), peers_(config.peers_max), hearsay_(config.hearsay_ips_max) {}
+        : config_(config), rng_(rng), peers_(config.peers_max), unverified_(config.unverified_ips_max) {}
 
     // A handshake over `route` is complete, so that way is proven.
     void on_connected(Session session, const base::EndpointId& peer, const wire::ProbeKeys& keys, const Route& route,
@@ -200,7 +200,7 @@ public:
     void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
                  PathEffects& out);
     void suggest(const base::EndpointId& peer, const Route& route, base::TimePoint now, PathEffects& out);
-    // Asks the active way alone. And when the last question was sent that it has answered.
+    // Asks the active path alone. And when the last question was sent that it has answered.
     void ask_active(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
     [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
     // Rule 10. Absent: the peer is not connected. The next one takes the place of this one.
@@ -272,7 +272,7 @@ private:
         base::TimePoint moved_at;
         base::Duration damping{};  // Rule 5: for so long after moved_at, a relay is not left for a better path.
         std::optional<OpenQuestion> open;
-        base::TokenBucket hearsay;           // Rule 7.
+        base::TokenBucket unverified;        // Rule 7.
         std::uint32_t deaf = 0;              // Questions before it ever said something.
         bool speaks = false;                 // It did.
         std::optional<base::TimePoint> due;  // Its entry in due_.
@@ -285,7 +285,7 @@ private:
     Path* find(Peer& peer, const base::SocketAddr& remote);
     Path* add(Peer& peer, const Route& route);
     void ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
-    [[nodiscard]] bool may_send_hearsay(base::SocketAddr to, base::TimePoint now);
+    [[nodiscard]] bool may_send_unverified(base::SocketAddr to, base::TimePoint now);
     void ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void doubt(Peer& peer, base::TimePoint now, PathEffects& out);
     void on_question(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe, std::size_t bytes,
@@ -318,7 +318,7 @@ private:
     std::map<Session, base::EndpointId> sessions_;
     std::map<wire::ProbeTag, Owner> tags_;
     std::set<std::pair<base::TimePoint, base::EndpointId>> due_;
-    base::BoundedMap<base::SocketAddr, base::TokenBucket> hearsay_;  // By IP address or /64.
+    base::BoundedMap<base::SocketAddr, base::TokenBucket> unverified_;  // By IP address or /64.
     std::optional<std::uint64_t> knock_nonce_;
     base::TokenBucket knocks_answered_;
     PeerPathsCounters counters_;

@@ -71,7 +71,7 @@ bool PeerPaths::take_size(const base::EndpointId& id, Peer& peer, Path& path, st
 }
 
 void PeerPaths::knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out) {
-    if (is_relayed(remote) || !may_send_hearsay(remote, now)) return;
+    if (is_relayed(remote) || !may_send_unverified(remote, now)) return;
     if (!knock_nonce_) knock_nonce_ = rng_.next();
     out.push_back(
         SendProbe{{{}, remote}, wire::encode({wire::ProbeKind::question, *knock_nonce_, {}}, wire::ProbeKey{})});

@@ -172,7 +172,7 @@ TEST_F(PeerPathsTest, AnAddressOfHearsayGetsTwoQuestionsAndItsHostABudget) {  //
     EXPECT_LE(all, 40U + 10U) << "in a second, whoever asks for it";
     for (const auto& [port, times] : sent)
         EXPECT_LE(times, 2U);
-    EXPECT_GT(paths_.counters().refused_hearsay, 0U);
+    EXPECT_GT(paths_.counters().refused_unverified, 0U);
 }
 
 TEST_F(PeerPathsTest, NothingIsSentToAGroupOfHosts) {
@@ -200,7 +200,7 @@ TEST_F(PeerPathsTest, AfterAChangeOfTheNetworkNothingIsSentFromTheFormerAddress)
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {after, at(2)}, kPacketMax}}));
 }
 
-// A peer whose direct ways are all closed answers through the relay alone. It is not of an older release for that.
+// A peer whose direct paths are all closed answers through the relay alone. It is not of an older release for that.
 TEST_F(PeerPathsTest, WhoAnswersThroughTheRelayAloneIsSoughtOnAndOn) {  // Rules 6 and 9.
     connect(relay_);
     const std::vector closed{at(2), at(3), at(4), at(5), at(6), at(7)};
@@ -279,7 +279,7 @@ TEST_F(PeerPathsTest, AllAddressesOfAnIpv6NetworkShareABudget) {  // Rule 7.
         paths_.open_nats(std::vector{victim}, now_, out_);
         sent += take<SendProbe>().size();
     }
-    EXPECT_EQ(sent, PeerPathsConfig{}.hearsay.burst);
+    EXPECT_EQ(sent, PeerPathsConfig{}.unverified.burst);
 }
 
 // Of authentic questions from thousands of addresses, each would get one back.
@@ -316,7 +316,7 @@ TEST_F(PeerPathsTest, ABudgetThatIsUsedUpIsNotForgottenForOthers) {  // Rule 7.
             asks(base::SocketAddr::v4(198, 18, static_cast<std::uint8_t>(n >> 8U), static_cast<std::uint8_t>(n), 1)),
             1U);
     victim += asks(at(99));
-    EXPECT_EQ(victim, PeerPathsConfig{}.hearsay.burst);
+    EXPECT_EQ(victim, PeerPathsConfig{}.unverified.burst);
 }
 
 TEST_F(PeerPathsTest, WhoNeverSpeaksIsNotAskedForEver) {  // Rule 9.

@@ -244,7 +244,7 @@ void PortGuessing::keep(const base::EndpointId& id, std::uint16_t port, const ba
     kept_[port] = {id, remote, std::nullopt};
 }
 
-std::optional<Route> PortGuessing::kept_way(const base::EndpointId& id) const {
+std::optional<Route> PortGuessing::kept_path(const base::EndpointId& id) const {
     const auto kept = std::find_if(kept_.begin(), kept_.end(), [&](const auto& way) { return way.second.peer == id; });
     if (kept == kept_.end()) return std::nullopt;
     Route route{{}, kept->second.remote};

@@ -140,7 +140,7 @@ public:
                GuessEffects& out);
     // The peer has answered a question that was sent at `asked_at`.
     void on_answered(const base::EndpointId& peer, base::TimePoint asked_at, base::TimePoint now);
-    // A direct way is in use.
+    // A direct path is in use.
     void on_direct(const base::EndpointId& peer);
     void on_closed(const base::EndpointId& peer);  // Its last connection.
     // Past attempts say nothing of another network. Its IP address as peers see it tells that, too.
@@ -154,7 +154,7 @@ public:
     // The peer's question or answer came in there.
     void on_hit(const base::EndpointId& peer, std::uint16_t port, const base::SocketAddr& remote, GuessEffects& out);
     // By which way a peer was reached last that is not connected now, or by a relay.
-    [[nodiscard]] std::optional<Route> kept_way(const base::EndpointId& peer) const;
+    [[nodiscard]] std::optional<Route> kept_path(const base::EndpointId& peer) const;
     // Closes in time what is not in use any more.
     void review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used, base::TimePoint now);
     // Rule 7: the fresh port for this peer, which stays open for lent_for; and a new one in its place.

@@ -108,7 +108,7 @@ TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {  // Rule 7.
     guessing_.on_hit(kPeer, *port, kSeen, out_);
     pass(1min);
     EXPECT_EQ(guessing_.side_ports(), std::set{*port});
-    EXPECT_EQ(guessing_.kept_way(kPeer)->local.port, port);
+    EXPECT_EQ(guessing_.kept_path(kPeer)->local.port, port);
 }
 
 TEST_F(PortGuessingTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
@@ -159,7 +159,7 @@ TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {  // Rule 4.
     EXPECT_EQ(guessing_.side_ports().size(), 256U) << "somebody else";
     guessing_.on_hit(kPeer, port, kSeen, out_);
     EXPECT_EQ(guessing_.side_ports(), std::set{port});
-    EXPECT_EQ(guessing_.kept_way(kPeer)->local.port, port);
+    EXPECT_EQ(guessing_.kept_path(kPeer)->local.port, port);
     EXPECT_EQ(guessing_.use_of(sent[8].route.local.port), PortUse::own) << "it is no side port any more";
     bool is_used = true;
     const auto uses = [&](const base::EndpointId&, std::uint16_t) { return is_used; };

@@ -4,7 +4,7 @@
 // three situations, in which nothing in gossip does:
 //
 // - a split ended: its halves saw each other die, and each node now and then tries one of the dead;
-// - this node restarted: it begins with the peers that its former life knew (known_peers.hpp);
+// - this node restarted: it begins with the peers that its former incarnation knew (known_peers.hpp);
 // - this node is alone, because all others left or died, and some of them may be back at their old addresses.
 //
 // One success is enough: the directories reconcile over that link.
@@ -67,7 +67,7 @@ public:
 
     // Without addresses there is nothing to try, and the peer is not taken.
     void remember(const wire::EndpointAddr& peer, base::TimePoint now, Parting parting = Parting::lost);
-    // At the start: whom a former life of this node knew.
+    // At the start: whom a former incarnation of this node knew.
     void restore(std::span<const KnownPeer> peers, base::TimePoint now);
     // The peer is alive again, or must not be in the mesh any more.
     void forget(const base::EndpointId& id);

@@ -102,8 +102,8 @@ std::optional<base::TimePoint> SeedDialer::next_deadline() const {
     return next;
 }
 
-std::vector<SeedStanding> SeedDialer::standings() const {
-    std::vector<SeedStanding> all;
+std::vector<SeedProgress> SeedDialer::standings() const {
+    std::vector<SeedProgress> all;
     for (const auto& [id, seed] : seeds_)
         all.push_back({seed.addr, seed.phase == Phase::live ? std::nullopt : std::optional(seed.missed_since)});
     return all;

@@ -16,7 +16,8 @@
 // A seed is "live" when the node shares a mesh with it: it is a neighbour, or its entry in the directory is fresh. A
 // live seed is not dialled; otherwise a thousand nodes would fight for the few places in the active view of one seed.
 // An attempt that nobody reports on for attempt_timeout counts as failed. For a node without neighbours it is the
-// shorter isolated_timeout: a Join may be lost with the link of a former life, and to join once more costs one message.
+// shorter isolated_timeout: a Join may be lost with the link of a former incarnation, and to join once more costs one
+// message.
 
 #include <cstdint>
 #include <map>
@@ -73,7 +74,7 @@ struct SeedCounters {
 enum class Connectivity : std::uint8_t { isolated, connected };
 
 // Where a seed stands.
-struct SeedStanding {
+struct SeedProgress {
     wire::EndpointAddr addr;
     std::optional<base::TimePoint> missed_since;  // It was named, or lost; absent: it is live.
 };
@@ -97,7 +98,7 @@ public:
 
     [[nodiscard]] bool is_seed(const base::EndpointId& id) const { return seeds_.find(id) != nullptr; }
     [[nodiscard]] std::size_t size() const { return seeds_.size(); }
-    [[nodiscard]] std::vector<SeedStanding> standings() const;
+    [[nodiscard]] std::vector<SeedProgress> standings() const;
     [[nodiscard]] const SeedCounters& counters() const { return counters_; }
 
 private:

@@ -37,7 +37,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
     if (ending_) return;
     if (is_echo(packet.payload)) return receive_echo(packet, now);
     const bool is_tried =
-        std::find(also_.begin(), also_.end(), packet.remote) != also_.end() || is_way_of_peer(packet.remote);
+        std::find(also_.begin(), also_.end(), packet.remote) != also_.end() || is_path_of_peer(packet.remote);
     if (origin_ == Origin::outgoing && winner_known_ && !steering_ && packet.remote != remote_ && !is_tried) {
         ++shared_.counters.dropped_wrong_path;
         return;

@@ -114,7 +114,7 @@ struct Dialing {
     base::TimePoint started;
     Attempt attempt = Attempt::first;  // Only the first carries early data.
     Purpose purpose = Purpose::peer;
-    std::vector<base::SocketAddr> hearsay_sent{};  // Of DialBudget.
+    std::vector<base::SocketAddr> unverified_sent{};  // Of DialBudget.
 };
 
 struct ReceivedPacket {
@@ -264,7 +264,7 @@ private:
     // NAT traversal with iroh endpoints.
     [[nodiscard]] bool is_relayed(const base::SocketAddr& address) const;
     [[nodiscard]] std::optional<OfferedExtensions> extensions() const;
-    [[nodiscard]] bool is_way_of_peer(const base::SocketAddr& from) const;
+    [[nodiscard]] bool is_path_of_peer(const base::SocketAddr& from) const;
     void take_news(ExtensionNews& news, base::TimePoint now);
     void follow_to_direct_path(const base::SocketAddr& from);
     void traverse(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now);

@@ -32,7 +32,7 @@ std::optional<OfferedExtensions> Connection::extensions() const {
 }
 
 // Once the connection has moved, the last packets still come through the relay.
-bool Connection::is_way_of_peer(const base::SocketAddr& from) const {
+bool Connection::is_path_of_peer(const base::SocketAddr& from) const {
     return traversal_ && !steering_ && (is_relayed(from) || traversal_->is_told(from));
 }
 

@@ -61,7 +61,7 @@ void Connection::limit_amplification(Destination& to, std::size_t bytes, base::T
             targets.push_back({address, sent_retry ? std::min(trust, Trust::claimed) : trust});
         }
         to.count = 0;
-        for (const base::SocketAddr& address : shared_.dial_budget.choose(targets, dialing_->hearsay_sent, now))
+        for (const base::SocketAddr& address : shared_.dial_budget.choose(targets, dialing_->unverified_sent, now))
             to.add(address);
     }
     shared_.counters.dropped_amplification += wanted - to.count;
@@ -190,7 +190,7 @@ void Connection::end_if_stuck(base::TimePoint now) {
 }
 
 // One send quantum. True if there may be more to send now. `tries_also`: the next packet goes to also_ as well, and no
-// other does, since these addresses are hearsay.
+// other does, since these addresses are unverified.
 bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also) {
     const std::size_t quantum = ngtcp2_conn_get_send_quantum(conn_);
     std::size_t written = 0;

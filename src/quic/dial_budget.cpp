@@ -7,14 +7,14 @@ namespace grapevine::quic {
 namespace {
 
 // Rule 2.
-bool is_next_hearsay(const base::SocketAddr& address, std::span<const DialBudget::Target> targets,
-                     std::span<const base::SocketAddr> hearsay_sent) {
+bool is_next_unverified(const base::SocketAddr& address, std::span<const DialBudget::Target> targets,
+                        std::span<const base::SocketAddr> unverified_sent) {
     const base::SocketAddr network = base::network_of(address);
-    const auto sent = static_cast<std::size_t>(std::ranges::count(hearsay_sent, network));
-    if (sent >= base::strangers::kHearsayPackets) return false;
+    const auto sent = static_cast<std::size_t>(std::ranges::count(unverified_sent, network));
+    if (sent >= base::strangers::kUnverifiedPackets) return false;
     std::vector<base::SocketAddr> there;
     for (const DialBudget::Target& target : targets)
-        if (target.trust == Trust::hearsay && base::network_of(target.address) == network)
+        if (target.trust == Trust::unverified && base::network_of(target.address) == network)
             there.push_back(target.address);
     return there[sent % there.size()] == address;
 }
@@ -22,16 +22,16 @@ bool is_next_hearsay(const base::SocketAddr& address, std::span<const DialBudget
 }  // namespace
 
 std::vector<base::SocketAddr> DialBudget::choose(std::span<const Target> targets,
-                                                 std::vector<base::SocketAddr>& hearsay_sent, base::TimePoint now) {
-    const std::vector<base::SocketAddr> before = hearsay_sent;
+                                                 std::vector<base::SocketAddr>& unverified_sent, base::TimePoint now) {
+    const std::vector<base::SocketAddr> before = unverified_sent;
     std::vector<base::SocketAddr> chosen;
     for (const auto& [address, trust] : targets) {
         const bool has_answered = answered_.contains(base::host_of(address));
-        const bool is_extra = trust == Trust::hearsay && !is_next_hearsay(address, targets, before);
+        const bool is_extra = trust == Trust::unverified && !is_next_unverified(address, targets, before);
         if (is_extra && !has_answered) continue;
         const bool is_free = trust == Trust::given || (has_answered && !is_extra);
         if (!is_free && !packets_.take(address, now)) continue;
-        if (trust == Trust::hearsay && !is_extra) hearsay_sent.push_back(base::network_of(address));
+        if (trust == Trust::unverified && !is_extra) unverified_sent.push_back(base::network_of(address));
         chosen.push_back(address);
     }
     return chosen;

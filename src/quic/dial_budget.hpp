@@ -6,7 +6,7 @@
 //
 // Rules
 //  1. An address that the user gave, or that has worked before, has no limit.
-//  2. Of addresses that are hearsay, one in each network gets a packet, and after it one more.
+//  2. Of addresses that are unverified, one in each network gets a packet, and after it one more.
 //  3. A host with which this endpoint has never completed a handshake has one budget for all dials, whoever named it.
 //     For any other host, this budget pays for the packets beyond rule 2.
 
@@ -26,10 +26,10 @@ public:
         Trust trust = Trust::given;
     };
 
-    // Which of the targets get the next packet of a dial. `hearsay_sent` is the dial's own record: one entry for each
-    // packet to hearsay, with the network that it went to.
-    std::vector<base::SocketAddr> choose(std::span<const Target> targets, std::vector<base::SocketAddr>& hearsay_sent,
-                                         base::TimePoint now);
+    // Which of the targets get the next packet of a dial. `unverified_sent` is the dial's own record: one entry for
+    // each packet to unverified addresses, with the network that it went to.
+    std::vector<base::SocketAddr> choose(std::span<const Target> targets,
+                                         std::vector<base::SocketAddr>& unverified_sent, base::TimePoint now);
     // A handshake with a peer that receives at this address is complete.
     void on_answered(const base::SocketAddr& address);
 

@@ -200,9 +200,9 @@ struct Limits {
 
 // Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
 enum class Trust : std::uint8_t {
-    given,    // The user, or it has worked before.
-    claimed,  // The peer itself, or a way of finding peers.
-    hearsay,  // Another peer.
+    given,       // The user, or it has worked before.
+    claimed,     // The peer itself, or a way of finding peers.
+    unverified,  // Another peer.
 };
 
 struct Config {

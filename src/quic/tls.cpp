@@ -102,8 +102,9 @@ void TlsContext::start_resumption() {
     gnutls_anti_replay_set_ptr(anti_replay, replay_filter_.get());
     gnutls_anti_replay_set_add_function(
         anti_replay, [](void* filter, time_t, const gnutls_datum_t*, const gnutls_datum_t*) -> int {
-            const Verdict verdict = std::exchange(static_cast<ReplayFilter*>(filter)->verdict, Verdict::replayed);
-            return verdict == Verdict::fresh ? 0 : GNUTLS_E_DB_ENTRY_EXISTS;
+            const ReplayCheck verdict =
+                std::exchange(static_cast<ReplayFilter*>(filter)->verdict, ReplayCheck::replayed);
+            return verdict == ReplayCheck::fresh ? 0 : GNUTLS_E_DB_ENTRY_EXISTS;
         });
 }
 
@@ -245,7 +246,7 @@ void TlsSession::on_client_hello(base::ByteView hello) {
     if (issued_ != nullptr) {
         const auto offer = parse_offer(hello);
         const auto alpn = offer ? issued_->redeem(offer->ticket) : std::nullopt;
-        context_->replay_filter().verdict = alpn && *alpn == offer->alpn ? Verdict::fresh : Verdict::replayed;
+        context_->replay_filter().verdict = alpn && *alpn == offer->alpn ? ReplayCheck::fresh : ReplayCheck::replayed;
     }
 }
 

@@ -44,9 +44,9 @@ inline constexpr std::size_t kAlpnsMax = 8;
 enum class Resumption : std::uint8_t { off, on };
 
 // Whether the early data of the ClientHello that GnuTLS is reading may be taken.
-enum class Verdict : std::uint8_t { replayed, fresh };
+enum class ReplayCheck : std::uint8_t { replayed, fresh };
 struct ReplayFilter {
-    Verdict verdict = Verdict::replayed;
+    ReplayCheck verdict = ReplayCheck::replayed;
 };
 
 // What all sessions of an endpoint share: its key as credentials, the algorithms, the protocols served, and the key

@@ -11,8 +11,8 @@
 //     another one, behind a NAT that gives each peer its own.
 //  3. A round that brings nothing is repeated kRoundsMax times in all, each after twice the time; and anew when either
 //     side has other addresses, or the direct path is lost. Each may cost a lost PING.
-//  4. The server's addresses are hearsay, and may name a third party. So rounds are kGap apart, and kLongGap after the
-//     first kQuickRounds, however often it tells others.
+//  4. The server's addresses are unverified, and may name a third party. So rounds are kGap apart, and kLongGap after
+//     the first kQuickRounds, however often it tells others.
 //  5. A server that takes none of these frames is not asked again: the connection stays on the relay.
 
 #include <algorithm>

@@ -125,8 +125,8 @@ std::size_t packets_to_third_party(Trust trust, int dials) {
 
 TEST(DialBudget, LimitsWhatAThirdPartyGets) {
     const std::size_t budget = strangers::kDialPackets.burst + 10 * strangers::kDialPackets.per_second;
-    EXPECT_EQ(packets_to_third_party(Trust::hearsay, 1), strangers::kHearsayPackets);
-    EXPECT_LE(packets_to_third_party(Trust::hearsay, 100), budget);
+    EXPECT_EQ(packets_to_third_party(Trust::unverified, 1), strangers::kUnverifiedPackets);
+    EXPECT_LE(packets_to_third_party(Trust::unverified, 100), budget);
     EXPECT_LE(packets_to_third_party(Trust::claimed, 100), budget);
     EXPECT_GE(packets_to_third_party(Trust::given, 100), 100U * 8 * 4);
 }
@@ -138,10 +138,10 @@ TEST(DialBudget, TriesEachNetworkOfHearsayAndHasNoLimitForHostsThatAnswered) {
     using Addresses = std::vector<base::SocketAddr>;
     DialBudget budget;
     Addresses sent;
-    const DialBudget::Target hearsay[] = {{a1, Trust::hearsay}, {a2, Trust::hearsay}, {b, Trust::hearsay}};
-    EXPECT_EQ(budget.choose(hearsay, sent, now), (Addresses{a1, b}));
-    EXPECT_EQ(budget.choose(hearsay, sent, now), (Addresses{a2, b}));
-    EXPECT_EQ(budget.choose(hearsay, sent, now), Addresses{});
+    const DialBudget::Target unverified[] = {{a1, Trust::unverified}, {a2, Trust::unverified}, {b, Trust::unverified}};
+    EXPECT_EQ(budget.choose(unverified, sent, now), (Addresses{a1, b}));
+    EXPECT_EQ(budget.choose(unverified, sent, now), (Addresses{a2, b}));
+    EXPECT_EQ(budget.choose(unverified, sent, now), Addresses{});
     budget.on_answered(b);
     const DialBudget::Target claimed[] = {{b, Trust::claimed}};
     for (int packet = 0; packet < 1000; ++packet)

@@ -85,7 +85,7 @@ std::optional<RelayClientEvent> RelayClient::next() {
 }
 
 std::optional<RelayClientEvent> RelayClient::finish_upgrade() {
-    const auto head = parse_http_head(base::as_text(head_));
+    const auto head = wire::parse_http_head(base::as_text(head_));
     if (!head) return refused(head.error().message);
     if (!*head) return std::nullopt;
     const auto version = check_upgrade_answer(**head, nonce_, config_.versions);

@@ -136,7 +136,7 @@ void RelayServer::put(RelayClientRef ref, std::span<std::uint8_t> input, base::T
     client->reader.put(input);
     take_messages(*client);
     // Rule 4.
-    if (client->phase == Phase::proving && (client->greeting->bytes += input.size()) > kHttpHeadMax)
+    if (client->phase == Phase::proving && (client->greeting->bytes += input.size()) > wire::kHttpHeadMax)
         fail(*client, "too many bytes came before the proof of the key");
 }
 

@@ -185,13 +185,13 @@ private:
     [[nodiscard]] Client* find(RelayClientRef ref) const;
     Client* active(const base::EndpointId& id);
     [[nodiscard]] std::string health_answer() const;
-    [[nodiscard]] OffersV3 offers_v3(const HttpHead& request) const;
+    [[nodiscard]] OffersV3 offers_v3(const wire::HttpHead& request) const;
     static void leave(Client& client);
     static void enter(Line& line, Client& client, base::TimePoint now);
     static bool takes_what_waits(Client& client);
 
     void greet(Client& client, std::span<std::uint8_t> input);
-    void take_request(Client& client, const HttpHead& head);
+    void take_request(Client& client, const wire::HttpHead& head);
     void answer(Client& client, std::string_view text);
     void take_proof(Client& client, base::ByteView frame);
     [[nodiscard]] base::Status may_use(const Client& client) const;

@@ -23,7 +23,7 @@ bool same_secret(std::string_view a, std::string_view b) {
 }
 
 // For clients that look whether a portal answers in place of the internet.
-std::string captive_answer(const HttpHead& head) {
+std::string captive_answer(const wire::HttpHead& head) {
     const std::string_view challenge = head.field("x-iroh-challenge");
     const bool plain = std::all_of(challenge.begin(), challenge.end(), [](char c) {
         return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' || c == '-' ||
@@ -40,7 +40,7 @@ std::string captive_answer(const HttpHead& head) {
 void RelayServer::greet(Client& client, std::span<std::uint8_t> input) {
     base::Bytes& held = client.greeting->head;
     held.insert(held.end(), input.begin(), input.end());
-    const auto head = parse_http_head(base::as_text(held));
+    const auto head = wire::parse_http_head(base::as_text(held));
     if (!head) {
         ++counters_.greetings_failed;
         return answer(client, http_answer("400 Bad Request", kPlainText, head.error().message + '\n'));
@@ -53,7 +53,7 @@ void RelayServer::answer(Client& client, std::string_view text) {
     end(client);
 }
 
-OffersV3 RelayServer::offers_v3(const HttpHead& request) const {
+OffersV3 RelayServer::offers_v3(const wire::HttpHead& request) const {
     if (urls_.empty()) return OffersV3::no;
     if (config_.urls.empty()) return OffersV3::without_v2;
     const auto used = wire::RelayUrl::parse("http://" + std::string(request.field("host")));
@@ -71,7 +71,7 @@ std::string RelayServer::health_answer() const {
                        warns ? "ok\ncertificate_expiring: the certificate is near its end\n" : "ok\n");
 }
 
-void RelayServer::take_request(Client& client, const HttpHead& head) {
+void RelayServer::take_request(Client& client, const wire::HttpHead& head) {
     const std::string_view path = head.second.substr(0, head.second.find('?'));
     if (head.first != "GET") return answer(client, http_answer("405 Method Not Allowed", "Allow: GET\r\n", {}));
     if (path.ends_with("/ping")) return answer(client, http_answer("200 OK", "Access-Control-Allow-Origin: *\r\n", {}));

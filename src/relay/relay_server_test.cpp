@@ -227,7 +227,7 @@ TEST(RelayServerTest, FewBytesAreReadBeforeAProof) {
         server.put(ref, pongs, now);
         server.settle();
     }
-    EXPECT_EQ(taken, (kHttpHeadMax / 600 + 1) * 600);
+    EXPECT_EQ(taken, (wire::kHttpHeadMax / 600 + 1) * 600);
     EXPECT_EQ(server.counters().greetings_failed, 1U);
 }
 

@@ -17,7 +17,7 @@ std::string accept_value(std::string_view key) {
 }
 
 // What an answer other than 101 means. Its status is the only hint at who has answered.
-std::string refusal_of(const HttpHead& answer) {
+std::string refusal_of(const wire::HttpHead& answer) {
     const std::string_view code = answer.second;
     const std::string status = base::printable(code) + ' ' + base::printable(answer.third);
     if (code.starts_with('3')) {
@@ -98,7 +98,7 @@ std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce&
     return text + "\r\n";
 }
 
-base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, const WebSocketNonce& nonce,
+base::Result<wire::RelayVersion> check_upgrade_answer(const wire::HttpHead& answer, const WebSocketNonce& nonce,
                                                       ClientVersions versions) {
     if (answer.second != "101") return base::fail(refusal_of(answer));
     if (!answer.first.starts_with("HTTP/1.1"))
@@ -115,11 +115,11 @@ base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, co
     return base::invalid("speaks '" + base::printable(protocol) + "', and not iroh-relay-v3 or iroh-relay-v2");
 }
 
-bool is_gateway_error(const HttpHead& answer) {
+bool is_gateway_error(const wire::HttpHead& answer) {
     return answer.second == "502" || answer.second == "503" || answer.second == "504";
 }
 
-bool has_lost_upgrade(const HttpHead& request) {
+bool has_lost_upgrade(const wire::HttpHead& request) {
     return !request.field("sec-websocket-key").empty() &&
            !(request.has_token("upgrade", "websocket") && request.has_token("connection", "upgrade"));
 }
@@ -131,7 +131,7 @@ std::string http_answer(std::string_view status, std::string_view fields, std::s
     return text.append("Connection: close\r\n\r\n").append(body);
 }
 
-UpgradeAnswer answer_upgrade(const HttpHead& request, OffersV3 v3) {
+UpgradeAnswer answer_upgrade(const wire::HttpHead& request, OffersV3 v3) {
     const std::string_view key = request.field("sec-websocket-key");
     if (!request.has_token("upgrade", "websocket") || !request.has_token("connection", "upgrade") || key.empty())
         return {http_answer("400 Bad Request", {}, "this is a relay for WebSocket clients\n")};
@@ -158,10 +158,11 @@ UpgradeAnswer answer_upgrade(const HttpHead& request, OffersV3 v3) {
     return {std::move(text), version};
 }
 
-std::string_view token_of(const HttpHead& request) {
+std::string_view token_of(const wire::HttpHead& request) {
     constexpr std::string_view kBearer = "Bearer ";
     const std::string_view authorization = request.field("authorization");
-    if (same_letters(authorization.substr(0, kBearer.size()), kBearer)) return authorization.substr(kBearer.size());
+    if (wire::same_letters(authorization.substr(0, kBearer.size()), kBearer))
+        return authorization.substr(kBearer.size());
     const std::size_t question = request.second.find('?');
     if (question == std::string_view::npos) return {};
     std::string_view rest = request.second.substr(question + 1);

@@ -10,7 +10,7 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "relay/http_head.hpp"
+#include "wire/http_head.hpp"
 #include "wire/relay.hpp"
 
 namespace grapevine::relay {
@@ -25,10 +25,10 @@ enum class ClientVersions : std::uint8_t { only_v3, v3_and_v2 };
 std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce& nonce, std::string_view token,
                             ClientVersions versions);
 // The version that the relay chose, or what is wrong with its answer.
-base::Result<wire::RelayVersion> check_upgrade_answer(const HttpHead& answer, const WebSocketNonce& nonce,
+base::Result<wire::RelayVersion> check_upgrade_answer(const wire::HttpHead& answer, const WebSocketNonce& nonce,
                                                       ClientVersions versions);
 // A reverse proxy says that the relay behind it does not answer.
-bool is_gateway_error(const HttpHead& answer);
+bool is_gateway_error(const wire::HttpHead& answer);
 // The field `Host` of requests to this place.
 std::string authority_of(const wire::RelayPlace& place);
 
@@ -41,14 +41,14 @@ struct UpgradeAnswer {
     std::string text;
     std::optional<wire::RelayVersion> version = std::nullopt;  // None: refused, and the connection ends.
 };
-UpgradeAnswer answer_upgrade(const HttpHead& request, OffersV3 v3);
+UpgradeAnswer answer_upgrade(const wire::HttpHead& request, OffersV3 v3);
 // A WebSocket request from which a reverse proxy has taken the header `Upgrade`, as nginx does by default.
-bool has_lost_upgrade(const HttpHead& request);
+bool has_lost_upgrade(const wire::HttpHead& request);
 inline constexpr std::string_view kPassUpgrade =
     "a reverse proxy in front of the relay must pass WebSockets on (nginx: proxy_http_version 1.1; proxy_set_header "
     "Upgrade $http_upgrade; proxy_set_header Connection upgrade;)";
 // What a client brought in `Authorization: Bearer` or in `?token=`; empty if it brought none.
-std::string_view token_of(const HttpHead& request);
+std::string_view token_of(const wire::HttpHead& request);
 
 base::Bytes sha1(base::ByteView input);  // FIPS 180-4. Only because RFC 6455 wants it; it protects nothing.
 

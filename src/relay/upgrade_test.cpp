@@ -11,8 +11,8 @@ namespace {
 constexpr std::string_view kNonceText = "dGhlIHNhbXBsZSBub25jZQ==";
 constexpr std::string_view kAcceptText = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=";
 
-HttpHead head_of(const std::string& text) {
-    return **parse_http_head(text);
+wire::HttpHead head_of(const std::string& text) {
+    return **wire::parse_http_head(text);
 }
 
 std::string request_with(std::string_view protocols) {
@@ -66,15 +66,15 @@ TEST(Upgrade, TokensComeInTheHeaderOrTheQuery) {
 }
 
 TEST(HttpHeadTest, HasLimitsAndRules) {
-    EXPECT_FALSE(*parse_http_head("GET / HTTP/1.1\r\nHost: a\r\n"));
-    EXPECT_FALSE(parse_http_head(std::string(kHttpHeadMax, 'a')));
-    EXPECT_FALSE(parse_http_head("GET /\r\n\r\n"));
-    EXPECT_FALSE(parse_http_head("GET / HTTP/1.1\r\n folded: a\r\n\r\n"));
-    EXPECT_FALSE(parse_http_head("GET / HTTP/1.1\r\na: \x01\r\n\r\n"));
+    EXPECT_FALSE(*wire::parse_http_head("GET / HTTP/1.1\r\nHost: a\r\n"));
+    EXPECT_FALSE(wire::parse_http_head(std::string(wire::kHttpHeadMax, 'a')));
+    EXPECT_FALSE(wire::parse_http_head("GET /\r\n\r\n"));
+    EXPECT_FALSE(wire::parse_http_head("GET / HTTP/1.1\r\n folded: a\r\n\r\n"));
+    EXPECT_FALSE(wire::parse_http_head("GET / HTTP/1.1\r\na: \x01\r\n\r\n"));
     std::string many = "GET / HTTP/1.1\r\n";
-    for (std::size_t i = 0; i <= kHttpFieldsMax; ++i)
+    for (std::size_t i = 0; i <= wire::kHttpFieldsMax; ++i)
         many += "a: b\r\n";
-    EXPECT_FALSE(parse_http_head(many + "\r\n"));
+    EXPECT_FALSE(wire::parse_http_head(many + "\r\n"));
     EXPECT_EQ(head_of("GET / HTTP/1.1\r\nA:  b \r\n\r\nbody").bytes, 26U);
 }
 

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <vector>
 
-#include "relay/http_head.hpp"
 #include "relay/upgrade.hpp"
 #include "relay/websocket.hpp"
+#include "wire/http_head.hpp"
 
 namespace {
 
@@ -47,7 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const base::ByteView input(data, size);
     for (const auto from : {relay::WebSocketReads::clients, relay::WebSocketReads::servers})
         require(messages_in(from, input, 3) == messages_in(from, input, size + 1));
-    const auto head = relay::parse_http_head(base::as_text(input));
+    const auto head = wire::parse_http_head(base::as_text(input));
     if (!head || !*head) return 0;
     require((*head)->bytes <= size);
     relay::token_of(**head);

@@ -1,1 +1,1 @@
-grapevine_layer(stack DEPENDS node quic SHARDS 2)
+grapevine_layer(stack DEPENDS transport ${GRAPEVINE_SERVICES} SHARDS 2)

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/admission_testing.hpp"
+#include "stack/services.hpp"
 #include "wire/revoked_nodes.hpp"
 
 namespace grapevine::stack {
@@ -107,7 +108,7 @@ TEST(ClosedMesh, RevocationPutsAMemberOutEverywhereAtOnce) {
     const auto all = cluster.add_members(8);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
     const base::EndpointId out = cluster.stack(5).id();
-    cluster.stack(0).take_revocations(list_of(1, {{6, kWallStartS + 86'400}}), cluster.now());
+    cluster.stack(0).services()->admission.take_revocations(list_of(1, {{6, kWallStartS + 86'400}}), cluster.now());
     cluster.settle(0);
     const auto gone = [&] {
         for (const std::size_t i : all)
@@ -134,7 +135,7 @@ TEST(ClosedMesh, ANewcomerLearnsWhoIsRevokedWithItsFirstSession) {
     ClosedCluster cluster(5);
     const auto all = cluster.add_members(3);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
-    cluster.stack(0).take_revocations(list_of(3, {{99, kWallStartS + 86'400}}), cluster.now());
+    cluster.stack(0).services()->admission.take_revocations(list_of(3, {{99, kWallStartS + 86'400}}), cluster.now());
     cluster.settle(0);
     cluster.run_for(1s);
     const std::size_t late = cluster.add_member("broker", {2});
@@ -170,12 +171,13 @@ TEST(ClosedMesh, ANewTicketInTimeIsAsIfNothingHadBeen) {
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
     cluster.run_for(20s);
     const base::Bytes fresh = signed_by(authority(), ticket_for(cluster.stack(brief).id(), 51));
-    ASSERT_TRUE(cluster.stack(brief).set_admission(authority().id(), fresh, cluster.now()));
+    ASSERT_TRUE(cluster.stack(brief).services()->admission.set_admission(authority().id(), fresh, cluster.now()));
     cluster.settle(brief);
     cluster.run_for(150s);
     EXPECT_TRUE(cluster.converged(all));
     EXPECT_EQ(cluster.figure(0, "admission.put_out"), 0U);
-    EXPECT_FALSE(cluster.stack(brief).set_admission(authority().id(), {1, 2}, cluster.now())) << "all or nothing";
+    EXPECT_FALSE(cluster.stack(brief).services()->admission.set_admission(authority().id(), {1, 2}, cluster.now()))
+        << "all or nothing";
 }
 
 TEST(ClosedMesh, ClosingAnOpenMeshKeepsThoseWithTickets) {
@@ -188,7 +190,7 @@ TEST(ClosedMesh, ClosingAnOpenMeshKeepsThoseWithTickets) {
     std::vector<std::size_t> members{0, 1, 2, 3};
     for (const std::size_t i : members) {
         const base::Bytes ticket = signed_by(authority(), ticket_for(cluster.stack(i).id(), i + 1));
-        ASSERT_TRUE(cluster.stack(i).set_admission(authority().id(), ticket, cluster.now()));
+        ASSERT_TRUE(cluster.stack(i).services()->admission.set_admission(authority().id(), ticket, cluster.now()));
         cluster.settle(i);
     }
     const auto closed = [&] { return cluster.converged(members); };
@@ -204,12 +206,14 @@ TEST(ClosedMesh, ARevokedNodeIsOutWithAllItsTicketsUntilItIsAdmittedAnew) {
     const auto all = cluster.add_members(5);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
     const base::EndpointId out = cluster.stack(3).id();
-    ASSERT_TRUE(cluster.stack(3).take_ticket(wire::sign_ticket(authority(), ticket_for(out, 51)), cluster.now()));
+    ASSERT_TRUE(cluster.stack(3).services()->admission.take_ticket(wire::sign_ticket(authority(), ticket_for(out, 51)),
+                                                                   cluster.now()));
     cluster.settle(3);
     cluster.run_for(5s);
     ASSERT_TRUE(cluster.converged(all));
     const std::uint64_t second = testing::wall_of(cluster.now()).unix_ms / 1000;
-    cluster.stack(0).take_revocations(list_of(1, {wire::revoked_node(out, second)}), cluster.now());
+    cluster.stack(0).services()->admission.take_revocations(list_of(1, {wire::revoked_node(out, second)}),
+                                                            cluster.now());
     cluster.settle(0);
     const std::vector<std::size_t> rest{0, 1, 2, 4};
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(rest); }, 1s));
@@ -218,7 +222,8 @@ TEST(ClosedMesh, ARevokedNodeIsOutWithAllItsTicketsUntilItIsAdmittedAnew) {
     EXPECT_TRUE(cluster.was_told(3, AdmissionEvent::own_revoked, "revoked")) << "and knows it";
     wire::AdmissionTicket anew = ticket_for(out, 0);
     anew.serial = wire::dated_serial(anew, second + 30);
-    ASSERT_TRUE(cluster.stack(3).take_ticket(wire::sign_ticket(authority(), anew), cluster.now()));
+    ASSERT_TRUE(
+        cluster.stack(3).services()->admission.take_ticket(wire::sign_ticket(authority(), anew), cluster.now()));
     cluster.settle(3);
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, 60s));
 }
@@ -236,17 +241,18 @@ TEST(ClosedMesh, ANodeThatIsAdmittedAnewComesBackOverALinkThatWasKept) {
     }
     cluster.run_for(3s);
     const base::EndpointId out = cluster.stack(1).id();
-    cluster.stack(0).take_revocations(list_of(1, {{2, kWallStartS + 86'400}}), cluster.now());
+    cluster.stack(0).services()->admission.take_revocations(list_of(1, {{2, kWallStartS + 86'400}}), cluster.now());
     cluster.settle(0);
     cluster.run_for(3s);
     ASSERT_EQ(cluster.stack(0).node().directory(cluster.now()).size(), 1U);
-    ASSERT_TRUE(cluster.stack(1).take_ticket(wire::sign_ticket(authority(), ticket_for(out, 51)), cluster.now()));
+    ASSERT_TRUE(cluster.stack(1).services()->admission.take_ticket(wire::sign_ticket(authority(), ticket_for(out, 51)),
+                                                                   cluster.now()));
     cluster.settle(1);
     EXPECT_TRUE(cluster.run_until(
         [&] { return cluster.converged(all) && !cluster.stack(1).neighbors(cluster.now()).empty(); }, 30s));
 }
 
-// Rule 10 of node/mesh_admission.hpp, with a look at every directory all the time.
+// Rule 10 of services/admission/mesh_admission.hpp, with a look at every directory all the time.
 TEST(ClosedMesh, ChangesItsAuthorityWhileEverybodyKnowsEverybody) {
     ClosedCluster cluster(10);
     const auto all = cluster.add_members(7);
@@ -262,12 +268,16 @@ TEST(ClosedMesh, ChangesItsAuthorityWhileEverybodyKnowsEverybody) {
             }
         }
     };
-    on_each("trust", [&](Stack& stack, std::size_t) { return stack.trust(foreign_authority().id(), cluster.now()); });
-    on_each("ticket", [&](Stack& stack, std::size_t i) {
-        return stack.take_ticket(wire::sign_ticket(foreign_authority(), ticket_for(stack.id(), 100 + i)),
-                                 cluster.now());
+    on_each("trust", [&](Stack& stack, std::size_t) {
+        return stack.services()->admission.trust(foreign_authority().id(), cluster.now());
     });
-    on_each("distrust", [&](Stack& stack, std::size_t) { return stack.distrust(authority().id(), cluster.now()); });
+    on_each("ticket", [&](Stack& stack, std::size_t i) {
+        return stack.services()->admission.take_ticket(
+            wire::sign_ticket(foreign_authority(), ticket_for(stack.id(), 100 + i)), cluster.now());
+    });
+    on_each("distrust", [&](Stack& stack, std::size_t) {
+        return stack.services()->admission.distrust(authority().id(), cluster.now());
+    });
     cluster.run_for(60s);
     EXPECT_TRUE(cluster.converged(all));
     for (const std::size_t i : all)
@@ -281,11 +291,12 @@ TEST(ClosedMesh, ChangesItsAuthorityWhileEverybodyKnowsEverybody) {
 TEST(ClosedMesh, ANodeDoesNotDistrustTheAuthorityOfItsOwnTicket) {
     ClosedCluster cluster(11);
     cluster.add_members(1);
-    EXPECT_FALSE(cluster.stack(0).distrust(authority().id(), cluster.now()));
-    ASSERT_TRUE(cluster.stack(0).trust(foreign_authority().id(), cluster.now()));
-    EXPECT_FALSE(cluster.stack(0).distrust(authority().id(), cluster.now()));
-    EXPECT_FALSE(cluster.stack(0).trust(base::SecretKey::generate().id(), cluster.now())) << "a third one";
-    EXPECT_TRUE(cluster.stack(0).distrust(foreign_authority().id(), cluster.now()));
+    EXPECT_FALSE(cluster.stack(0).services()->admission.distrust(authority().id(), cluster.now()));
+    ASSERT_TRUE(cluster.stack(0).services()->admission.trust(foreign_authority().id(), cluster.now()));
+    EXPECT_FALSE(cluster.stack(0).services()->admission.distrust(authority().id(), cluster.now()));
+    EXPECT_FALSE(cluster.stack(0).services()->admission.trust(base::SecretKey::generate().id(), cluster.now()))
+        << "a third one";
+    EXPECT_TRUE(cluster.stack(0).services()->admission.distrust(foreign_authority().id(), cluster.now()));
 }
 
 // Each side reads why, and whoever has nothing to show reads two words.

@@ -75,7 +75,7 @@ public:
         return all;
     }
     std::uint64_t figure(std::size_t index, std::string_view name) {
-        for (const auto& figure : stack(index).figures())
+        for (const auto& figure : stack(index).named_counters())
             if (figure.name == name) return figure.value;
         return ~std::uint64_t{0};
     }

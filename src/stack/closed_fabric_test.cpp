@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/admission_testing.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -36,13 +37,14 @@ protected:
         };
         cluster_.add("mesh2", "gateway", {}, member);
         cluster_.add("mesh2", "broker", {3}, member);
-        ASSERT_EQ(cluster_.stack(4).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+        ASSERT_EQ(cluster_.stack(4).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+                  base::Admitted::yes);
         ASSERT_TRUE(cluster_.run_until(
             [&] { return cluster_.converged({0, 1, 2}) && cluster_.converged({3, 4}) && knows_mesh2(); }, 10s));
     }
 
     bool knows_mesh2(std::size_t gateway = 0) {
-        const auto rows = cluster_.stack(gateway).node().meshes(cluster_.now());
+        const auto rows = cluster_.stack(gateway).services()->lookup.meshes(cluster_.now());
         return std::any_of(rows.begin(), rows.end(), [](const auto& row) { return row.mesh == "mesh2"; });
     }
 
@@ -50,8 +52,8 @@ protected:
     Ending send(std::size_t from, const std::string& name) {
         auto& caller = cluster_.member(from);
         caller.events.clear();
-        const auto id = caller.stack->submit({{name}, delivery::MessageKind::request, base::to_bytes("hello"), {}, {}},
-                                             cluster_.now());
+        const auto id = caller.stack->services()->delivery.submit(
+            {{name}, delivery::MessageKind::request, base::to_bytes("hello"), {}, {}}, cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(from);
         std::optional<Ending> ending;
@@ -59,7 +61,7 @@ protected:
             for (const auto& event : std::exchange(cluster_.member(4).events, {}))
                 if (const auto* handle = report_in<delivery::Handle>(event)) {
                     handled_.insert(handle->from);
-                    cluster_.stack(4).answer(handle->handle, {}, cluster_.now());
+                    cluster_.stack(4).services()->delivery.answer(handle->handle, {}, cluster_.now());
                     cluster_.settle(4);
                 }
             for (const auto& event : caller.events)
@@ -100,7 +102,7 @@ TEST_F(ClosedFabric, AGatewayWithoutATicketIsToldThatItIsRefused) {
 
 TEST_F(ClosedFabric, ItsMembersReachAnOpenMeshAndEachOther) {
     EXPECT_EQ(send(3, "mesh2.broker"), Ending::acknowledged);
-    const auto rows = cluster_.stack(3).node().meshes(cluster_.now());
+    const auto rows = cluster_.stack(3).services()->lookup.meshes(cluster_.now());
     EXPECT_TRUE(std::any_of(rows.begin(), rows.end(), [](const auto& row) { return row.mesh == "mesh1"; }));
 }
 
@@ -109,7 +111,7 @@ TEST_F(ClosedFabric, ARevokedVisitorIsPutOut) {
     const base::Bytes list =
         wire::sign_revocations(authority(), {wire::kAdmissionVersion, "mesh2", 1, {{100, kWallStartS + 86'400}}})
             .envelope;
-    cluster_.stack(3).take_revocations(list, cluster_.now());
+    cluster_.stack(3).services()->admission.take_revocations(list, cluster_.now());
     cluster_.settle(3);
     cluster_.run_for(1s);
     handled_.clear();

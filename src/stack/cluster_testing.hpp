@@ -74,8 +74,8 @@ public:
     double loss = 0.0;
     double duplication = 0.0;
     std::set<std::size_t> apart;                        // These reach each other only, and the others likewise.
-    std::set<std::pair<std::size_t, std::size_t>> cut;  // Pairs without a direct way, the smaller index first.
-    std::set<std::size_t> deaf;  // They send, and receive nothing.
+    std::set<std::pair<std::size_t, std::size_t>> cut;  // Pairs without a direct path, the smaller index first.
+    std::set<std::size_t> deaf;                         // They send, and receive nothing.
     std::set<std::string> dead_relays;
     std::uint64_t relayed = 0;  // Datagrams that took a relay.
     std::uint64_t datagrams = 0;

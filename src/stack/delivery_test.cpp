@@ -8,8 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
-#include "stack/mesh_sessions.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
+#include "transport/mesh_sessions.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -29,14 +30,15 @@ protected:
     }
 
     void serve(std::size_t index) {
-        ASSERT_EQ(cluster_.stack(index).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+        ASSERT_EQ(cluster_.stack(index).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+                  base::Admitted::yes);
     }
 
     delivery::MessageSequence submit(const std::string& name, std::string_view text,
                                      MessageKind kind = MessageKind::request,
                                      delivery::Options options = delivery::Options{}) {
-        const auto id = cluster_.stack(0).submit(delivery::Submission{{name}, kind, base::to_bytes(text), options, {}},
-                                                 cluster_.now());
+        const auto id = cluster_.stack(0).services()->delivery.submit(
+            delivery::Submission{{name}, kind, base::to_bytes(text), options, {}}, cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(0);
         return id ? id->sequence : delivery::MessageSequence{};
@@ -51,8 +53,8 @@ protected:
                 if (handle == nullptr) continue;
                 ++handled_[base::to_text(handle->payload)];
                 base::Bytes reply(handle->payload.rbegin(), handle->payload.rend());
-                member.stack->answer(handle->handle, {delivery::Verdict::done, std::move(reply), {}, {}},
-                                     cluster_.now());
+                member.stack->services()->delivery.answer(
+                    handle->handle, {delivery::Disposition::done, std::move(reply), {}, {}}, cluster_.now());
                 cluster_.settle(i);
             }
         }
@@ -107,11 +109,12 @@ TEST_F(Delivery, AnIdInFullAndAnExactNameReachThatVeryNode) {
 }
 
 TEST_F(Delivery, ANodeMayDeliverToItself) {
-    ASSERT_EQ(cluster_.stack(0).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+    ASSERT_EQ(cluster_.stack(0).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+              base::Admitted::yes);
     const auto message = submit(cluster_.stack(0).node().own_name(), "self");
     for (const auto& event : std::vector<Event>(cluster_.member(0).events))
         if (const auto* handle = report_in<delivery::Handle>(event))
-            cluster_.stack(0).answer(handle->handle, {}, cluster_.now());
+            cluster_.stack(0).services()->delivery.answer(handle->handle, {}, cluster_.now());
     cluster_.settle(0);
     const auto* end = ending_of(message);
     ASSERT_NE(end, nullptr);
@@ -122,7 +125,7 @@ TEST_F(Delivery, WhatCannotBeDeliveredSaysWhy) {
     EXPECT_EQ(run_to_end(submit("mesh1.registry", "x"))->ending, Ending::no_such_node);
     EXPECT_EQ(run_to_end(submit("mesh9.broker", "x"))->ending, Ending::unknown_mesh);
     EXPECT_EQ(run_to_end(submit("mesh1.broker.000000", "x"))->ending, Ending::no_such_node);
-    cluster_.stack(1).stop_serving("", cluster_.now());
+    cluster_.stack(1).services()->delivery.stop_serving("", cluster_.now());
     EXPECT_EQ(run_to_end(submit(cluster_.stack(1).node().own_name(), "x"))->ending, Ending::refused);
     EXPECT_EQ(run_to_end(submit(base::EndpointId{}.hex(), "x"))->ending, Ending::unreachable);
     EXPECT_TRUE(handled_.empty());
@@ -181,7 +184,7 @@ TEST_F(Delivery, ALifeThatFollowsElsewhereEndsTheSessionOfTheFormer) {
     const auto* end = run_to_end(message);
     ASSERT_NE(end, nullptr);
     EXPECT_EQ(end->ending, Ending::in_doubt);
-    EXPECT_LE(cluster_.now() - killed, 2 * kMeshSilence + 500ms);
+    EXPECT_LE(cluster_.now() - killed, 2 * transport::kMeshSilence + 500ms);
     end = run_to_end(submit(name, "y"));
     ASSERT_NE(end, nullptr);
     EXPECT_EQ(end->ending, Ending::acknowledged);
@@ -204,7 +207,7 @@ TEST_F(Delivery, AGreetingOfAnotherLifeEndsTheFormerAtOnce) {
 // It was restarted where it was, and the directory knows that before anybody speaks with it.
 TEST_F(Delivery, TheFirstMessageAfterARestartIsNotInDoubt) {
     const std::string name = cluster_.stack(1).node().own_name();
-    run_to_end(submit(name, "to the former life"));
+    run_to_end(submit(name, "to the former incarnation"));
     cluster_.restart(1, {2});
     serve(1);
     cluster_.run_for(1s);
@@ -259,7 +262,7 @@ TEST_F(Delivery, AnIdempotentMessageIsTriedAtAnotherInstance) {
 TEST_F(Delivery, AnIdleSessionIsClosedAndDialledAgain) {
     const std::string name = cluster_.stack(1).node().own_name();
     run_to_end(submit(name, "a"));
-    cluster_.run_for(2 * kMeshIdle);
+    cluster_.run_for(2 * transport::kMeshIdle);
     EXPECT_EQ(cluster_.stack(0).ledger()[telemetry::Kind::mesh_session].alive(), 0U);
     EXPECT_EQ(cluster_.stack(1).ledger()[telemetry::Kind::mesh_session].alive(), 0U);
     const auto* end = run_to_end(submit(name, "b"));

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "stack/services.hpp"
 #include "stack/traces_testing.hpp"
 
 namespace grapevine::stack {
@@ -19,17 +20,18 @@ protected:
         const auto seeded = [&](Config& config) { config.mesh->fabric_seeds = {cluster().stack(0).addr()}; };
         traced_.add("gateway", {}, 0s, {}, "mesh2", seeded);
         traced_.add("broker", {2}, 3s, {}, "mesh2");
-        ASSERT_EQ(cluster().stack(kHandler).serve("", delivery::Service{}, cluster().now()), base::Admitted::yes);
-        ASSERT_TRUE(
-            cluster().run_until([&] { return cluster().stack(0).node().meshes(cluster().now()).size() == 1; }, 5s));
+        ASSERT_EQ(cluster().stack(kHandler).services()->delivery.serve("", delivery::Service{}, cluster().now()),
+                  base::Admitted::yes);
+        ASSERT_TRUE(cluster().run_until(
+            [&] { return cluster().stack(0).services()->lookup.meshes(cluster().now()).size() == 1; }, 5s));
         ASSERT_TRUE(cluster().run_until([&] { return cluster().converged({2, 3}); }, 5s));
         (void)traced_.take();
     }
     TestCluster& cluster() { return traced_.cluster; }
 
     void request(const std::string& name) {
-        (void)cluster().stack(kCaller).submit({{name}, delivery::MessageKind::request, base::to_bytes("hello"), {}, {}},
-                                              cluster().now());
+        (void)cluster().stack(kCaller).services()->delivery.submit(
+            {{name}, delivery::MessageKind::request, base::to_bytes("hello"), {}, {}}, cluster().now());
         cluster().settle(kCaller);
         cluster().run_until([&] { return answer() > 0; }, 5s);
         cluster().run_for(1s);
@@ -39,7 +41,7 @@ protected:
         auto& member = cluster().member(kHandler);
         for (const auto& event : std::exchange(member.events, {}))
             if (const auto* handle = report_in<delivery::Handle>(event)) {
-                member.stack->answer(handle->handle, {}, cluster().now());
+                member.stack->services()->delivery.answer(handle->handle, {}, cluster().now());
                 ++answered;
             }
         cluster().settle(kHandler);
@@ -87,8 +89,8 @@ TEST_F(DeliveryTrace, OneThatEndsAtOnceIsTold) {
 
 TEST_F(DeliveryTrace, OfManyMessagesFewBeginOne) {
     for (int i = 0; i < 200; ++i)
-        (void)cluster().stack(kCaller).submit({{"mesh2.broker"}, delivery::MessageKind::send, {}, {}, {}},
-                                              cluster().now());
+        (void)cluster().stack(kCaller).services()->delivery.submit(
+            {{"mesh2.broker"}, delivery::MessageKind::send, {}, {}, {}}, cluster().now());
     cluster().settle(kCaller);
     int answered = 0;
     EXPECT_TRUE(cluster().run_until([&] { return (answered += answer()) == 200; }, 5s));

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
 
 namespace grapevine::stack {
@@ -36,18 +37,19 @@ protected:
 
     bool converged() { return cluster_.converged({0, 1, 2, 3}) && cluster_.converged({4, 5, 6, 7, 8}); }
     bool knows(std::size_t index, std::string_view mesh) {
-        const auto rows = cluster_.stack(index).node().meshes(cluster_.now());
+        const auto rows = cluster_.stack(index).services()->lookup.meshes(cluster_.now());
         return std::any_of(rows.begin(), rows.end(), [&](const auto& row) { return row.mesh == mesh; });
     }
     void serve(std::size_t index) {
-        ASSERT_EQ(cluster_.stack(index).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+        ASSERT_EQ(cluster_.stack(index).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+                  base::Admitted::yes);
     }
 
     // The end of one question.
     fabric::Outcome ask(std::size_t index, const std::string& name, base::Duration time = 6s) {
         auto& member = cluster_.member(index);
         member.events.clear();
-        const auto question = member.stack->ask(name, cluster_.now() + time, cluster_.now());
+        const auto question = member.stack->services()->lookup.ask(name, cluster_.now() + time, cluster_.now());
         cluster_.settle(index);
         const fabric::Done* done = nullptr;
         const auto ended = [&] {
@@ -66,7 +68,7 @@ protected:
         caller.events.clear();
         delivery::Options options;
         options.deadline = deadline;
-        const auto id = caller.stack->submit(
+        const auto id = caller.stack->services()->delivery.submit(
             {{name}, delivery::MessageKind::request, base::to_bytes("hello"), options, {}}, cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(kCaller);
@@ -91,14 +93,14 @@ protected:
             for (const auto& event : std::exchange(member.events, {}))
                 if (const auto* handle = report_in<delivery::Handle>(event)) {
                     handlers_.insert(i);
-                    member.stack->answer(handle->handle, {}, cluster_.now());
+                    member.stack->services()->delivery.answer(handle->handle, {}, cluster_.now());
                     cluster_.settle(i);
                 }
         }
     }
 
     std::uint64_t figure(std::size_t index, std::string_view name) {
-        for (const auto& f : cluster_.stack(index).figures())
+        for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == name) return f.value;
         return 0;
     }
@@ -110,7 +112,7 @@ protected:
 // Its own cache and the gateway's say where the node was; both would keep that for longer than the message has.
 TEST_F(Fabric, ANodeOfAnotherMeshThatMovedIsFoundAgainWithinSeconds) {
     const std::string name = cluster_.stack(7).node().own_name();
-    ASSERT_EQ(ask(kCaller, name).verdict, fabric::Verdict::found);
+    ASSERT_EQ(ask(kCaller, name).verdict, fabric::LookupStatus::found);
     cluster_.restart_elsewhere(7, {4});
     serve(7);
     ASSERT_TRUE(cluster_.run_until([&] { return converged(); }, 5s));
@@ -119,7 +121,7 @@ TEST_F(Fabric, ANodeOfAnotherMeshThatMovedIsFoundAgainWithinSeconds) {
 
 TEST_F(Fabric, AMemberThatIsNoGatewayFindsNodesOfAnotherMesh) {
     const auto any = ask(kCaller, "mesh2.broker");
-    EXPECT_EQ(any.verdict, fabric::Verdict::found);
+    EXPECT_EQ(any.verdict, fabric::LookupStatus::found);
     EXPECT_EQ(any.candidates.size(), 3U);
     ASSERT_EQ(any.steps.size(), 1U) << "its own gateway, which asked on";
     EXPECT_EQ(any.steps[0].end, fabric::StepEnd::answered);
@@ -128,15 +130,15 @@ TEST_F(Fabric, AMemberThatIsNoGatewayFindsNodesOfAnotherMesh) {
     ASSERT_EQ(one.candidates.size(), 1U);
     EXPECT_EQ(one.candidates[0].id, cluster_.stack(7).id());
     EXPECT_EQ(ask(kCaller, exact).origin, fabric::Origin::cache);
-    EXPECT_EQ(cluster_.stack(kCaller).node().cache(cluster_.now()).size(), 4U);
+    EXPECT_EQ(cluster_.stack(kCaller).services()->lookup.cache(cluster_.now()).size(), 4U);
 }
 
 TEST_F(Fabric, WhatIsNotThereIsSaid) {
-    EXPECT_EQ(ask(kCaller, "mesh9.broker").verdict, fabric::Verdict::unknown_mesh);
-    EXPECT_EQ(ask(kCaller, "mesh2.registry").verdict, fabric::Verdict::no_such_node);
-    EXPECT_EQ(ask(kCaller, "mesh2.broker.000000").verdict, fabric::Verdict::no_such_node);
-    EXPECT_EQ(ask(kCaller, "nonsense").verdict, fabric::Verdict::no_such_node);
-    EXPECT_EQ(ask(kCaller, cluster_.stack(3).id().hex()).verdict, fabric::Verdict::found);
+    EXPECT_EQ(ask(kCaller, "mesh9.broker").verdict, fabric::LookupStatus::unknown_mesh);
+    EXPECT_EQ(ask(kCaller, "mesh2.registry").verdict, fabric::LookupStatus::no_such_node);
+    EXPECT_EQ(ask(kCaller, "mesh2.broker.000000").verdict, fabric::LookupStatus::no_such_node);
+    EXPECT_EQ(ask(kCaller, "nonsense").verdict, fabric::LookupStatus::no_such_node);
+    EXPECT_EQ(ask(kCaller, cluster_.stack(3).id().hex()).verdict, fabric::LookupStatus::found);
 }
 
 TEST_F(Fabric, AMessageGoesStraightToANodeOfAnotherMesh) {
@@ -170,23 +172,24 @@ TEST_F(Fabric, AGatewayThatIsLostIsReplacedByTheOther) {
     EXPECT_EQ(send("mesh2.broker", 20s).ending, Ending::acknowledged) << "the others are asked instead";
     ASSERT_TRUE(
         cluster_.run_until([&] { return cluster_.converged({1, 2, 3}) && cluster_.converged({5, 6, 7, 8}); }, 30s));
-    EXPECT_EQ(ask(3, "mesh2.broker").verdict, fabric::Verdict::found);
+    EXPECT_EQ(ask(3, "mesh2.broker").verdict, fabric::LookupStatus::found);
 }
 
 TEST_F(Fabric, WithoutAGatewayAMeshIsUnknownToOthersAndResolvesItself) {
     cluster_.silence(4);
     cluster_.silence(5);
     ASSERT_TRUE(cluster_.run_until([&] { return !knows(0, "mesh2") && !knows(1, "mesh2"); }, 400s));
-    EXPECT_EQ(ask(kCaller, "mesh2.broker").verdict, fabric::Verdict::unknown_mesh);
-    EXPECT_EQ(ask(7, "mesh2.broker").verdict, fabric::Verdict::found);
-    EXPECT_EQ(ask(7, "mesh1.compute").verdict, fabric::Verdict::unknown_mesh) << "nobody there to ask";
+    EXPECT_EQ(ask(kCaller, "mesh2.broker").verdict, fabric::LookupStatus::unknown_mesh);
+    EXPECT_EQ(ask(7, "mesh2.broker").verdict, fabric::LookupStatus::found);
+    EXPECT_EQ(ask(7, "mesh1.compute").verdict, fabric::LookupStatus::unknown_mesh) << "nobody there to ask";
 }
 
 TEST_F(Fabric, BothGatewaysOfTheFirstMeshRestartAndTheFabricIsWholeAgain) {
     cluster_.restart(0, {1});
     cluster_.restart(1, {0});
     ASSERT_TRUE(cluster_.run_until([&] { return converged() && knows(0, "mesh2") && knows(1, "mesh2"); }, 30s));
-    EXPECT_EQ(ask(3, "mesh2.broker").verdict, fabric::Verdict::found) << "though its sessions were with former lives";
+    EXPECT_EQ(ask(3, "mesh2.broker").verdict, fabric::LookupStatus::found)
+        << "though its sessions were with former incarnations";
 }
 
 TEST_F(Fabric, TwoFabricsOnOneNetworkDoNotMeet) {
@@ -195,9 +198,9 @@ TEST_F(Fabric, TwoFabricsOnOneNetworkDoNotMeet) {
         config.mesh->fabric_seeds = {cluster_.stack(0).addr()};
     });
     cluster_.run_for(90s);
-    EXPECT_TRUE(cluster_.stack(other).node().meshes(cluster_.now()).empty());
+    EXPECT_TRUE(cluster_.stack(other).services()->lookup.meshes(cluster_.now()).empty());
     EXPECT_FALSE(knows(0, "mesh3"));
-    EXPECT_EQ(ask(other, "mesh2.broker").verdict, fabric::Verdict::unknown_mesh);
+    EXPECT_EQ(ask(other, "mesh2.broker").verdict, fabric::LookupStatus::unknown_mesh);
 }
 
 // Nobody but itself is in either mesh, and the first of them has no seed.
@@ -206,8 +209,8 @@ TEST(FabricOfLoneGateways, KnowsThemAndKnowsThemAgainAtOnceAfterARestart) {
     cluster.add("mesh1", "gateway", {});
     cluster.add("mesh2", "gateway", {}, [&](Config& config) { config.mesh->fabric_seeds = {cluster.stack(0).addr()}; });
     const auto know_each_other = [&] {
-        return cluster.stack(0).node().meshes(cluster.now()).size() == 1 &&
-               cluster.stack(1).node().meshes(cluster.now()).size() == 1;
+        return cluster.stack(0).services()->lookup.meshes(cluster.now()).size() == 1 &&
+               cluster.stack(1).services()->lookup.meshes(cluster.now()).size() == 1;
     };
     ASSERT_TRUE(cluster.run_until(know_each_other, 10s));
     cluster.run_for(30s);  // Nothing is said of its own accord for a while.

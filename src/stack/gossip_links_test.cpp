@@ -1,4 +1,4 @@
-#include "stack/gossip_links.hpp"
+#include "transport/gossip_links.hpp"
 
 #include <gtest/gtest.h>
 
@@ -15,11 +15,11 @@ TEST(GossipLinks, ADialThatNobodyNeedsAnyMoreEndsAtOnce) {
     quic::Config config;
     config.alpns = {std::string(wire::kGossipAlpn)};
     quic::Endpoint endpoint(config, key, rng, ledger);
-    GossipLinks links(
+    transport::GossipLinks links(
         endpoint, ledger, [](const auto&) { return std::vector{base::SocketAddr::v4(127, 0, 0, 1, 4433)}; },
         [](const auto&) { return false; });
     base::TimePoint now = base::TimePoint{} + 1s;
-    LinkEffects out;
+    transport::LinkEffects out;
     std::size_t sent = 0;
     const auto flush = [&] { endpoint.flush(now, [&](const quic::Transmit&) { ++sent; }); };
 

@@ -1,7 +1,8 @@
 // A peer that was greeted, and then asks for streams and announces payloads that it should not.
 
-#include "stack/byte_streams.hpp"
+#include "services/delivery/byte_streams.hpp"
 #include "stack/hostile_testing.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -19,14 +20,14 @@ struct HostileStreams : public Hostile {
         send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
         return connection;
     }
-    void serve() { ASSERT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes); }
+    void serve() { ASSERT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes); }
     // Takes every stream that was asked for; how many these were.
     std::size_t take_all() {
         std::size_t taken = 0;
         for (const auto& event : std::exchange(heard_, {})) {
             const auto* handle = report_in<delivery::Handle>(event);
             if (handle == nullptr) continue;
-            victim_.answer(handle->handle, {}, now_);
+            victim_.services()->delivery.answer(handle->handle, {}, now_);
             ++taken;
         }
         exchange();
@@ -85,7 +86,7 @@ TEST_F(HostileStreams, AStreamThatDoesNotSayWhomItIsForIsReset) {
     const auto connection = greet();
     const base::Bytes whole = wire::encode(open_stream(1));
     send(connection, kBidi, base::ByteView(whole).first(whole.size() - 1), false);
-    run_for(kStreamHeadMax + 1s);
+    run_for(services::kStreamHeadMax + 1s);
     EXPECT_EQ(figure("streams.timeouts"), 1U);
     EXPECT_EQ(ledger_[telemetry::Kind::byte_stream].alive(), 0U);
     EXPECT_FALSE(closed(connection));
@@ -104,9 +105,9 @@ TEST_F(HostileStreams, AFloodOfThemIsBoundedAndToldSo) {
     std::vector<quic::StreamRef> streams;
     for (std::uint64_t i = 1; i <= 60; ++i)
         streams.push_back(send(connection, kBidi, wire::encode(open_stream(i)), false));
-    EXPECT_EQ(figure("streams.live"), kByteStreamsOfPeer);
-    EXPECT_EQ(figure("streams.busy_peer"), 60 - kByteStreamsOfPeer);
-    EXPECT_EQ(take_all(), kByteStreamsOfPeer);
+    EXPECT_EQ(figure("streams.live"), services::kByteStreamsOfPeer);
+    EXPECT_EQ(figure("streams.busy_peer"), 60 - services::kByteStreamsOfPeer);
+    EXPECT_EQ(take_all(), services::kByteStreamsOfPeer);
     ASSERT_TRUE(outcome(streams.front()) && outcome(streams.back()));
     EXPECT_EQ(outcome(streams.front())->code, wire::OutcomeCode::acknowledged);
     EXPECT_EQ(outcome(streams.back())->code, wire::OutcomeCode::busy);
@@ -120,13 +121,14 @@ TEST_F(HostileStreams, WhoNeverReadsCostsOneBufferAStream) {
     send(connection, kBidi, wire::encode(open_stream(1)), false);
     std::optional<ByteStreamRef> stream;
     for (const auto& event : heard_)
-        if (const auto* handle = report_in<delivery::Handle>(event)) stream = ByteStreams::ref_of(handle->handle);
+        if (const auto* handle = report_in<delivery::Handle>(event))
+            stream = services::ByteStreams::ref_of(handle->handle);
     ASSERT_TRUE(stream);
     take_all();
     const base::Bytes piece(64U * 1024U, 'x');
     std::size_t taken = 0;
     for (int i = 0; i < 100; ++i) {
-        taken += victim_.write(*stream, piece, node::Last::no, now_).value_or(0);
+        taken += victim_.services()->streams.write(*stream, piece, node::Last::no, now_).value_or(0);
         exchange();
     }
     const quic::Limits limits;
@@ -139,7 +141,7 @@ TEST_F(HostileStreams, AskedForTwiceOrWithoutAnEndNothingIsLeft) {
     serve();
     const auto connection = greet();
     send(connection, kBidi, wire::encode(open_stream(1)), false);
-    run_for(kStreamAnswerMax + 1s);  // Nobody answers.
+    run_for(services::kStreamAnswerMax + 1s);  // Nobody answers.
     EXPECT_EQ(figure("streams.live"), 0U);
     send(connection, kBidi, wire::encode(open_stream(2)), false);
     send(connection, kBidi, wire::encode(open_stream(2)), false);

@@ -1,9 +1,10 @@
 // A peer that speaks QUIC correctly and everything above it wrongly. Each fault costs it at most its connection, is
 // counted by cause, and the node goes on serving others.
 
-#include "stack/gossip_links.hpp"
 #include "stack/hostile_testing.hpp"
-#include "stack/mesh_sessions.hpp"
+#include "stack/services.hpp"
+#include "transport/gossip_links.hpp"
+#include "transport/mesh_sessions.hpp"
 #include "wire/publication.hpp"
 
 namespace grapevine::stack {
@@ -43,7 +44,7 @@ TEST_F(Hostile, ABidirectionalGossipStreamIsRefused) {
 
 TEST_F(Hostile, MoreTopicStreamsThanAllowedAreRefused) {
     const auto connection = connect(wire::kGossipAlpn);
-    for (std::size_t i = 0; i < kTopicStreamsMax + 5; ++i)
+    for (std::size_t i = 0; i < transport::kTopicStreamsMax + 5; ++i)
         send(connection, kUni, base::Bytes{0}, false);
     EXPECT_EQ(figure("links.bad_headers"), 5U);
 }
@@ -117,7 +118,7 @@ TEST_F(Hostile, AStreamThatNeverEndsIsReset) {
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
     send(connection, kBidi, base::Bytes{0x12}, false);  // The tag of an echo, then nothing.
-    run_for(kMeshStreamMax + 1s);
+    run_for(transport::kMeshStreamMax + 1s);
     EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
     expect_still_serving();
 }
@@ -129,20 +130,20 @@ TEST_F(Hostile, AnExchangeMayTakeManySlowTurnsButNotForEver) {
     more.ranges.push_back({{}, std::monostate{}});
     more.ranges.back().from.bytes.fill(0xff);
     const auto stream = send(connection, kBidi, wire::encode(more), false);
-    for (const auto end = now_ + kMeshTurnsMax; now_ + kMeshStreamMax / 2 < end;) {
-        run_for(kMeshStreamMax / 2);
+    for (const auto end = now_ + transport::kMeshTurnsMax; now_ + transport::kMeshStreamMax / 2 < end;) {
+        run_for(transport::kMeshStreamMax / 2);
         ASSERT_TRUE(attacker_.write(connection, stream, wire::encode(more), false));
         exchange();
         ASSERT_EQ(figure("sync.open"), 1U);
     }
-    run_for(kMeshStreamMax / 2 + 1s);
+    run_for(transport::kMeshStreamMax / 2 + 1s);
     EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
     EXPECT_EQ(figure("sync.open"), 0U);
 }
 
 TEST_F(Hostile, AConnectionWithoutHelloIsClosedWhenIdle) {
     const auto connection = connect(wire::kMeshAlpn);
-    run_for(kMeshIdle + 1s);
+    run_for(transport::kMeshIdle + 1s);
     EXPECT_TRUE(closed(connection));
 }
 
@@ -178,7 +179,7 @@ TEST_F(Hostile, AFrameOfDeliveryThatHasNoPlaceThereEndsTheConnection) {
 
 // One message, its reply asked for again and again, and nothing read.
 TEST_F(Hostile, WhoDoesNotReadOutcomesLosesItsSession) {
-    ASSERT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+    ASSERT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes);
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
     const auto stream = send(connection, kBidi, wire::encode(deliver(1, 10)), false);
@@ -189,7 +190,7 @@ TEST_F(Hostile, WhoDoesNotReadOutcomesLosesItsSession) {
         answered = true;
         delivery::Answer reply;
         reply.payload = base::Bytes(wire::kDeliverPayloadMax, 'r');
-        victim_.answer(handle->handle, std::move(reply), now_);
+        victim_.services()->delivery.answer(handle->handle, std::move(reply), now_);
     }
     ASSERT_TRUE(answered);
     for (int i = 0; i < 200 && !closed(connection); ++i) {
@@ -217,12 +218,13 @@ TEST_F(Hostile, WhatComesOnADeliveryStreamThatWasReplacedIsNotKept) {
 }
 
 TEST_F(Hostile, AStreamWithTheNumberOfAnAcknowledgedMessageEndsTheSession) {
-    ASSERT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+    ASSERT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes);
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
     send(connection, kBidi, wire::encode(deliver(1, 10)), false);
     for (const auto& event : heard_)
-        if (const auto* handle = report_in<delivery::Handle>(event)) victim_.answer(handle->handle, {}, now_);
+        if (const auto* handle = report_in<delivery::Handle>(event))
+            victim_.services()->delivery.answer(handle->handle, {}, now_);
     send(connection, kBidi, wire::encode(wire::OpenStream{{1}, 1000, "mesh1.broker"}), false);
     EXPECT_TRUE(closed(connection));
     expect_still_serving();
@@ -238,7 +240,7 @@ TEST_F(Hostile, ANoticeWithAWrongSignatureIsNotPassedOn) {
 }
 
 TEST_F(Hostile, AFloodOfMessagesIsBoundedAndRefused) {
-    ASSERT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+    ASSERT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes);
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway", 7}), true);
     const auto stream = send(connection, kBidi, wire::encode(deliver(1, 10)), false);

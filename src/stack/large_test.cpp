@@ -9,8 +9,9 @@
 
 #include <gtest/gtest.h>
 
+#include "services/delivery/payload_streams.hpp"
 #include "stack/cluster_testing.hpp"
-#include "stack/payload_streams.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
 
 namespace grapevine::stack {
@@ -41,12 +42,12 @@ protected:
     }
 
     void serve(std::size_t index, const delivery::Service& service) {
-        ASSERT_EQ(cluster_.stack(index).serve("", service, cluster_.now()), base::Admitted::yes);
+        ASSERT_EQ(cluster_.stack(index).services()->delivery.serve("", service, cluster_.now()), base::Admitted::yes);
     }
     std::string name(std::size_t index) { return cluster_.stack(index).node().own_name(); }
 
     delivery::MessageSequence submit(const std::string& to, base::Bytes payload, delivery::Options options = {}) {
-        const auto id = cluster_.stack(0).submit(
+        const auto id = cluster_.stack(0).services()->delivery.submit(
             delivery::Submission{{to}, MessageKind::request, std::move(payload), options, {}}, cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(0);
@@ -64,7 +65,8 @@ protected:
                 handled_.push_back(handle->payload);
                 delivery::Answer answer;
                 answer.payload = base::to_bytes(std::to_string(handle->payload.size()));
-                if (answers_) cluster_.stack(i).answer(handle->handle, std::move(answer), cluster_.now());
+                if (answers_)
+                    cluster_.stack(i).services()->delivery.answer(handle->handle, std::move(answer), cluster_.now());
             }
             if (!events.empty()) cluster_.settle(i);
         }
@@ -82,7 +84,7 @@ protected:
         return ends_[message];
     }
     std::uint64_t figure(std::size_t index, std::string_view wanted) {
-        for (const auto& f : cluster_.stack(index).figures())
+        for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == wanted) return f.value;
         ADD_FAILURE() << "no figure " << wanted;
         return 0;
@@ -212,7 +214,7 @@ TEST_F(Large, ALostSessionCostsTimeAndNothingElse) {
 TEST_F(Large, OneThatIsCancelledOnItsWayFreesEverything) {
     const auto message = submit(name(1), pattern(8 * kMegabyte));
     ASSERT_TRUE(run_until([&] { return figure(1, "payloads.bytes_received") > kMegabyte; }));
-    cluster_.stack(0).cancel(message, cluster_.now());
+    cluster_.stack(0).services()->delivery.cancel(message, cluster_.now());
     cluster_.settle(0);
     EXPECT_EQ(end_of(message).ending, Ending::cancelled);
     EXPECT_EQ(end_of(submit(name(1), pattern(10))).ending, Ending::acknowledged);

@@ -3,8 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include "stack/mesh_sessions.hpp"
+#include "stack/services.hpp"
 #include "stack/siege_testing.hpp"
+#include "transport/mesh_sessions.hpp"
 #include "wire/delivery.hpp"
 #include "wire/postcard.hpp"
 
@@ -56,7 +57,7 @@ TEST_F(LaterRelease, AStreamThatNobodyKnowsIsResetAndTheSessionGoesOn) {
 
 TEST_F(LaterRelease, FramesAmongKnownOnesArePassedOver) {
     const auto session = greet(peer_, ticket_);
-    EXPECT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+    EXPECT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes);
     wire::Deliver message;
     message.kind = wire::MessageKind::request;
     message.time_left_ms = 60'000;

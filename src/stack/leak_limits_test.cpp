@@ -1,5 +1,5 @@
-// The ledger's laws in whole nodes: a leak on purpose is told within a minute, and a mesh that works and changes for
-// long is silent.
+// The ledger's invariants in whole nodes: a leak on purpose is told within a minute, and a mesh that works and changes
+// for long is silent.
 
 #include <algorithm>
 #include <string>
@@ -21,21 +21,21 @@ using telemetry::Life;
 std::vector<LimitExceeded> broken(const TestCluster::Member& member) {
     std::vector<LimitExceeded> all;
     for (const Event& event : member.events)
-        if (const auto* law = std::get_if<LimitExceeded>(&event)) all.push_back(*law);
+        if (const auto* invariant = std::get_if<LimitExceeded>(&event)) all.push_back(*invariant);
     return all;
 }
 
 std::vector<LimitKept> kept(const TestCluster::Member& member) {
     std::vector<LimitKept> all;
     for (const Event& event : member.events)
-        if (const auto* law = std::get_if<LimitKept>(&event)) all.push_back(*law);
+        if (const auto* invariant = std::get_if<LimitKept>(&event)) all.push_back(*invariant);
     return all;
 }
 
-std::string text(const std::vector<LimitExceeded>& laws) {
+std::string text(const std::vector<LimitExceeded>& invariants) {
     std::string all;
-    for (const LimitExceeded& law : laws)
-        all += telemetry::describe(law) + "\n";
+    for (const LimitExceeded& invariant : invariants)
+        all += telemetry::describe(invariant) + "\n";
     return all;
 }
 
@@ -89,7 +89,7 @@ INSTANTIATE_TEST_SUITE_P(Kinds, Leak,
                          [](const auto& instance) { return std::string(telemetry::name(instance.param)); });
 
 // Few, but older than they can ever be.
-TEST(LawsOfAStack, OneThatNeverEndsIsToldByItsAge) {
+TEST(InvariantsOfAStack, OneThatNeverEndsIsToldByItsAge) {
     for (const Kind kind : {Kind::sync_session, Kind::suspicion, Kind::handshake}) {
         TestCluster cluster(2);
         make_mesh(cluster, 3);
@@ -104,8 +104,8 @@ TEST(LawsOfAStack, OneThatNeverEndsIsToldByItsAge) {
     }
 }
 
-// Nothing but the laws' own deadline wakes it.
-TEST(LawsOfAStack, AnIdleEndpointTellsToo) {
+// Nothing but the invariants' own deadline wakes it.
+TEST(InvariantsOfAStack, AnIdleEndpointTellsToo) {
     TestCluster cluster(3);
     const std::size_t idle = cluster.add(std::nullopt, "", {}, [](Config& config) { config.gossip = false; });
     cluster.run_for(1min);
@@ -119,7 +119,7 @@ TEST(LawsOfAStack, AnIdleEndpointTellsToo) {
     EXPECT_LE(cluster.member(idle).turns, 8U);
 }
 
-TEST(LawsOfAStack, ABrokenLawIsASpan) {
+TEST(InvariantsOfAStack, ABrokenInvariantIsASpan) {
     struct FixedClock : telemetry::Clock {
         [[nodiscard]] std::uint64_t unix_ns() const override { return 1'700'000'000'000'000'000; }
     } clock;
@@ -171,7 +171,7 @@ private:
     std::vector<LimitExceeded> alarms_;
 };
 
-TEST(LawsOfAStack, LongHealthyChurnIsSilent) {
+TEST(InvariantsOfAStack, LongHealthyChurnIsSilent) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
         Churn churn(seed);
         for (int i = 0; i < 40; ++i)

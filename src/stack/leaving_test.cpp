@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
 
 namespace grapevine::stack {
@@ -26,14 +27,15 @@ protected:
         for (int i = 0; i < 2; ++i)
             cluster_.add("mesh1", "broker", {0});
         for (std::size_t i = 0; i < cluster_.size(); ++i)
-            ASSERT_EQ(cluster_.stack(i).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+            ASSERT_EQ(cluster_.stack(i).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+                      base::Admitted::yes);
         ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, 2}); }, 1s));
     }
 
     delivery::MessageSequence request(std::size_t from, const std::string& to, base::Duration deadline = 10s) {
         delivery::Submission wanted{{to}, MessageKind::request, base::to_bytes("x"), {}, {}};
         wanted.options.deadline = deadline;
-        const auto id = cluster_.stack(from).submit(std::move(wanted), cluster_.now());
+        const auto id = cluster_.stack(from).services()->delivery.submit(std::move(wanted), cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(from);
         return id ? id->sequence : delivery::MessageSequence{};
@@ -51,7 +53,7 @@ protected:
         return found;
     }
     void answer(std::size_t index, delivery::HandleId handle) {
-        cluster_.stack(index).answer(handle, {}, cluster_.now());
+        cluster_.stack(index).services()->delivery.answer(handle, {}, cluster_.now());
         cluster_.settle(index);
     }
     void leave(std::size_t index) {
@@ -134,7 +136,8 @@ TEST_F(Leaving, ItsOwnMessagesEndBeforeItIsGone) {
     ASSERT_NE(ending(0, written), nullptr);
     EXPECT_EQ(ending(0, written)->ending, Ending::in_doubt);
     EXPECT_EQ(ending(0, written)->handled, Handled::maybe);
-    const auto after = cluster_.stack(0).submit({{name(1)}, MessageKind::send, {}, {}, {}}, cluster_.now());
+    const auto after =
+        cluster_.stack(0).services()->delivery.submit({{name(1)}, MessageKind::send, {}, {}, {}}, cluster_.now());
     ASSERT_FALSE(after);
     EXPECT_EQ(after.error(), delivery::SubmitRefusal::leaving);
 }

@@ -75,19 +75,19 @@ void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<He
 void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     if (looked_at_ && now - *looked_at_ < kLookEvery) return;
     looked_at_ = now;
-    if (judge_twin(stack, board, now)) return;
+    if (judge_duplicate_key(stack, board, now)) return;
     judge_relay(stack, board, now);
     judge_strangers(stack, board, now);
     judge_reach(stack, board, now);
     judge_fabric(stack, board, now);
     reach_.check(stack, board, now);
     if (stack.has_neighbor()) {
-        footing_ = Footing::joined;
+        join_state_ = JoinState::joined;
         had_neighbor_ = true;
         alone_since_.reset();
         board.clear(HealthCode::no_neighbor);
         board.clear(HealthCode::mesh_lost);
-        const auto is_missed = [](const paths::SeedStanding& seed) { return seed.missed_since.has_value(); };
+        const auto is_missed = [](const paths::SeedProgress& seed) { return seed.missed_since.has_value(); };
         const bool misses_seed = std::ranges::any_of(stack.node().seeds(), is_missed);
         if (std::exchange(missed_seed_, misses_seed) || misses_seed) judge_seeds(stack.seeds(now), board, now);
         return;
@@ -140,26 +140,26 @@ void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::T
 }
 
 // True where this node keeps out of the mesh because of it: then that is the one issue.
-bool MeshHealth::judge_twin(const Stack& stack, HealthBoard& board, base::TimePoint now) {
-    const auto twin = stack.twin(now);
-    if (!twin) {
+bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const auto duplicate = stack.duplicate_key(now);
+    if (!duplicate) {
         board.clear(HealthCode::duplicate_key);
         return false;
     }
-    const auto* direct = twin->addrs.empty() ? nullptr : std::get_if<base::SocketAddr>(&twin->addrs.front());
+    const auto* direct = duplicate->addrs.empty() ? nullptr : std::get_if<base::SocketAddr>(&duplicate->addrs.front());
     board.raise(
         HealthCode::duplicate_key, {},
         "another running node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
             " has this node's key, as after a copied data directory; stop one of both, delete the file 'key' in "
             "its data directory and start it again" +
-            (twin->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
+            (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
         now);
-    if (!twin->yields) return false;
+    if (!duplicate->yields) return false;
     board.clear(HealthCode::no_neighbor);
     board.clear(HealthCode::mesh_lost);
     board.clear(HealthCode::no_relay);
     board.clear(HealthCode::mesh_cut_off);
-    footing_ = stack.has_neighbor() ? Footing::joined : Footing::alone;
+    join_state_ = stack.has_neighbor() ? JoinState::joined : JoinState::alone;
     return true;
 }
 
@@ -186,12 +186,12 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
         clear_seed(seed.id, board);
     const std::size_t missed = stack.node().lost_members(now);
     if (seeds.empty() && missed == 0) {
-        footing_ = Footing::first;
+        join_state_ = JoinState::first;
         board.clear(HealthCode::mesh_lost);
         return;
     }
-    footing_ = now - *alone_since_ < kAloneGrace ? Footing::joining : Footing::alone;
-    if (footing_ == Footing::joining) return;
+    join_state_ = now - *alone_since_ < kAloneGrace ? JoinState::joining : JoinState::alone;
+    if (join_state_ == JoinState::joining) return;
     if (!seeds.empty()) {
         const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
         // Where several members fell silent together, no seed is to blame.

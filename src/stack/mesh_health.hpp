@@ -34,7 +34,7 @@
 
 namespace grapevine::stack {
 
-enum class Footing : std::uint8_t {
+enum class JoinState : std::uint8_t {
     joining,  // Rule 1.
     joined,   // It has a neighbour.
     first,    // Rule 4.
@@ -54,10 +54,10 @@ public:
     // Looks at most once in kLookEvery; other calls cost a comparison.
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     // As of the last look.
-    [[nodiscard]] Footing footing() const { return footing_; }
+    [[nodiscard]] JoinState join_state() const { return join_state_; }
 
 private:
-    bool judge_twin(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    bool judge_duplicate_key(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_relay(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_reach(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     static void judge_fabric(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
@@ -67,7 +67,7 @@ private:
     void judge_seeds(const std::vector<SeedRow>& seeds, telemetry::HealthBoard& board, base::TimePoint now) const;
 
     ReachHealth reach_;
-    Footing footing_ = Footing::joining;
+    JoinState join_state_ = JoinState::joining;
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;

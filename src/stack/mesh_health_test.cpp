@@ -44,8 +44,8 @@ public:
         return held == nullptr ? "" : held->text;
     }
     std::size_t issues(std::size_t node) { return boards_[node].issues().size(); }
-    Footing footing(std::size_t node) { return healths_[node].footing(); }
-    // A new life knows nothing of the former one's troubles.
+    JoinState join_state(std::size_t node) { return healths_[node].join_state(); }
+    // A new incarnation knows nothing of the former one's troubles.
     void forget(std::size_t node) {
         boards_.erase(node);
         healths_.erase(node);
@@ -83,7 +83,7 @@ TEST(MeshHealth, AFirstNodeIsFine) {
     cluster.add("mesh1", "broker", {});
     Watched watched(cluster);
     watched.run_for(5min);
-    EXPECT_EQ(watched.footing(0), Footing::first);
+    EXPECT_EQ(watched.join_state(0), JoinState::first);
     EXPECT_EQ(watched.began, std::vector<std::string>{});
 }
 
@@ -109,10 +109,10 @@ TEST(MeshHealth, ANodeWhoseSeedsAreSilentSaysSoOnceAndWhenItIsOver) {
     cluster.add("mesh1", "broker", {0});
     Watched watched(cluster);
     watched.run_for(9s);
-    EXPECT_EQ(watched.footing(1), Footing::joining);
+    EXPECT_EQ(watched.join_state(1), JoinState::joining);
     EXPECT_EQ(watched.issues(1), 0U);
     watched.run_for(3s);
-    EXPECT_EQ(watched.footing(1), Footing::alone);
+    EXPECT_EQ(watched.join_state(1), JoinState::alone);
     const std::string text = watched.text(1, HealthCode::no_neighbor);
     const std::string seed = "seed " + cluster.stack(0).id().short_hex() + " does not answer at 10.0.0.1:4000";
     EXPECT_NE(text.find(seed), std::string::npos) << text;
@@ -123,7 +123,7 @@ TEST(MeshHealth, ANodeWhoseSeedsAreSilentSaysSoOnceAndWhenItIsOver) {
     cluster.unsilence(0);
     watched.run_for(40s);
     EXPECT_EQ(watched.issues(1), 0U);
-    EXPECT_EQ(watched.footing(1), Footing::joined);
+    EXPECT_EQ(watched.join_state(1), JoinState::joined);
 }
 
 TEST(MeshHealth, AnotherKeyThanTheSeedsIsNamed) {

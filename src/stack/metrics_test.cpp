@@ -34,7 +34,7 @@ protected:
 TEST_F(Metrics, EveryFigureHasItsPlaceAndNoOther) {
     const auto topic = *base::TopicId::parse(std::string(64, 'a'));
     ASSERT_TRUE(traced.cluster.stack(0).join_topic(topic, {}, traced.cluster.now()));
-    const auto figures = traced.cluster.stack(0).figures();
+    const auto figures = traced.cluster.stack(0).named_counters();
     ASSERT_GT(figures.size(), 100U);
     EXPECT_EQ(telemetry::unmapped(figures), std::vector<std::string>{});
     std::set<std::string> places;

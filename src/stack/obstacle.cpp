@@ -27,7 +27,7 @@ std::string why_relayed(const Obstacle& obstacle) {
             return "the node that tells this reaches nobody directly, so its network blocks UDP, or those of all its "
                    "peers do";
         case ObstacleKind::other_program:
-            return "the other side does not look for a direct way, as other programs and old releases";
+            return "the other side does not look for a direct path, as other programs and old releases";
         case ObstacleKind::random_ports:
             return "both routers show each peer another random port, so neither side knows where to send";
         case ObstacleKind::guessing:

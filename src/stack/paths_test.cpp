@@ -59,7 +59,7 @@ protected:
     [[nodiscard]] std::uint64_t ports_asked() {
         std::uint64_t sum = 0;
         for (std::size_t node = 0; node < cluster_.size(); ++node)
-            for (const telemetry::Figure& figure : cluster_.stack(node).figures())
+            for (const telemetry::NamedCounter& figure : cluster_.stack(node).named_counters())
                 if (figure.name == "guessing.questions") sum += figure.value;
         return sum;
     }
@@ -337,7 +337,7 @@ TEST_F(PathsTest, TheRelayOfMostMembersIsKnownAmongMany) {
 TEST_F(PathsTest, AProbeAtTheEndOfATrainOfPacketsIsRead) {
     build(std::nullopt, std::nullopt);
     const auto dropped = [&] {
-        for (const telemetry::Figure& figure : cluster_.stack(a_).figures())
+        for (const telemetry::NamedCounter& figure : cluster_.stack(a_).named_counters())
             if (figure.name == "paths.dropped_stranger") return figure.value;
         return std::uint64_t{0};
     };

@@ -105,12 +105,12 @@ std::string_view name(AddressFate fate) {
     return index < kNames.size() ? kNames[index] : "unknown";
 }
 
-History& PeerHistory::story_of(const base::EndpointId& peer) {
+History& PeerHistory::history_of_peer(const base::EndpointId& peer) {
     counters_.subjects_forgotten += peers_.make_room(peer, config_.subjects_max) ? 1U : 0U;
     return peers_.touch(peer);
 }
 
-History& PeerHistory::story_of(const std::string& name) {
+History& PeerHistory::history_of_peer(const std::string& name) {
     counters_.subjects_forgotten += names_.make_room(name, config_.subjects_max) ? 1U : 0U;
     return names_.touch(name);
 }
@@ -161,7 +161,7 @@ void PeerHistory::on(const DirectoryChanged& changed, base::TimePoint now) {
         ++counters_.subjects_forgotten;
         return;
     }
-    History& history = story_of(changed.id);
+    History& history = history_of_peer(changed.id);
     if (!changed.name.empty()) history.name = changed.name;
     history.known.reset();
     std::string text(words_of(changed.change));
@@ -175,7 +175,7 @@ void PeerHistory::on(const DirectoryChanged& changed, base::TimePoint now) {
 }
 
 void PeerHistory::on(const SuspicionChanged& changed, base::TimePoint now) {
-    History& history = story_of(changed.accused);
+    History& history = history_of_peer(changed.accused);
     if (!changed.name.empty()) history.name = changed.name;
     if (changed.step == SuspicionStep::suspected)
         return tell(history, HistoryKind::suspected, std::string(text_of(changed.reason)), {changed.accuser}, now);
@@ -183,7 +183,7 @@ void PeerHistory::on(const SuspicionChanged& changed, base::TimePoint now) {
 }
 
 void PeerHistory::on(const SeedRetry& retry, base::TimePoint now) {
-    tell(story_of(retry.seed), HistoryKind::seed_retry,
+    tell(history_of_peer(retry.seed), HistoryKind::seed_retry,
          "a seed, to be tried again: " + base::printable(retry.reason, kTextMax), {}, now);
 }
 
@@ -191,12 +191,12 @@ void PeerHistory::on(const AdmissionNews& news, base::TimePoint now) {
     const bool of_peer = news.event == AdmissionEvent::denied || news.event == AdmissionEvent::put_out;
     if (!of_peer && news.event != AdmissionEvent::refused) return;
     const std::string text = of_peer ? news.text : "does not admit the node that is asked: " + news.text;
-    tell(story_of(news.peer), of_peer ? HistoryKind::not_admitted : HistoryKind::refused,
+    tell(history_of_peer(news.peer), of_peer ? HistoryKind::not_admitted : HistoryKind::refused,
          base::printable(text, kTextMax), {}, now);
 }
 
 void PeerHistory::on(const fabric::Lied& lied, base::TimePoint now) {
-    tell(story_of(lied.gateway), HistoryKind::lied,
+    tell(history_of_peer(lied.gateway), HistoryKind::lied,
          "its answer to a question cannot be true: " + std::string(fabric::name(lied.lie)), {}, now);
 }
 
@@ -210,12 +210,12 @@ void PeerHistory::on(const delivery::Finished& finished, base::TimePoint now) {
     if (finished.handled != delivery::Handled::no)
         text += finished.handled == delivery::Handled::yes ? ", handled" : ", perhaps handled";
     if (!finished.payload.empty()) text += ": " + base::printable(base::as_text(finished.payload));
-    if (finished.peer) tell(story_of(*finished.peer), HistoryKind::send_failed, text, {}, now);
+    if (finished.peer) tell(history_of_peer(*finished.peer), HistoryKind::send_failed, text, {}, now);
     const History* peer = finished.peer ? of(*finished.peer) : nullptr;
     if (peer != nullptr && (peer->name == finished.name || finished.peer->hex() == finished.name)) return;
     std::vector<base::EndpointId> who;
     if (finished.peer) who.push_back(*finished.peer);
-    tell(story_of(target), HistoryKind::send_failed, std::move(text), std::move(who), now);
+    tell(history_of_peer(target), HistoryKind::send_failed, std::move(text), std::move(who), now);
 }
 
 TriedAddress& PeerHistory::tried(History& history, const base::SocketAddr& addr) {
@@ -234,7 +234,7 @@ void PeerHistory::dialled(quic::ConnectionRef connection, const base::EndpointId
         return;
     }
     watched_[connection] = {{connection, peer, std::string(alpn), quic::Origin::outgoing, now, false}, addrs};
-    History& history = story_of(peer);
+    History& history = history_of_peer(peer);
     for (const base::SocketAddr& addr : addrs) {
         TriedAddress& one = tried(history, addr);
         one.at = now;
@@ -242,21 +242,21 @@ void PeerHistory::dialled(quic::ConnectionRef connection, const base::EndpointId
     }
 }
 
-void PeerHistory::no_session(const base::EndpointId& peer, delivery::SessionEnd end, std::string_view why,
+void PeerHistory::no_session(const base::EndpointId& peer, transport::SessionEnd end, std::string_view why,
                              base::TimePoint now) {
-    History& history = story_of(peer);
+    History& history = history_of_peer(peer);
     const bool told =
         !history.events.empty() && history.events.back().last == now &&
         (history.events.back().kind == HistoryKind::dial_failed || history.events.back().kind == HistoryKind::closed);
-    if (told && end != delivery::SessionEnd::refused) return;
-    const bool made = end != delivery::SessionEnd::refused && end != delivery::SessionEnd::unreachable;
+    if (told && end != transport::SessionEnd::refused) return;
+    const bool made = end != transport::SessionEnd::refused && end != transport::SessionEnd::unreachable;
     const HistoryKind kind = made ? HistoryKind::closed : HistoryKind::dial_failed;
     tell(history, kind, "no session: " + base::printable(why, kTextMax), {}, now);
 }
 
 void PeerHistory::settle(const Watched& dial, AddressFate answered, AddressFate others, const base::SocketAddr* winner,
                          base::TimePoint now) {
-    History& history = story_of(dial.seen.peer);
+    History& history = history_of_peer(dial.seen.peer);
     for (const base::SocketAddr& addr : dial.addrs) {
         TriedAddress& one = tried(history, addr);
         if (winner != nullptr && addr == *winner)
@@ -284,7 +284,7 @@ void PeerHistory::on_connected(const quic::Connected& event, base::TimePoint now
         text += ": it dialled, from " + paths::text_of(event.remote);
         watched_[event.connection] = {{event.connection, event.peer, event.alpn, event.origin, now, true}, {}};
     }
-    tell(story_of(event.peer), HistoryKind::connected, std::move(text), {}, now);
+    tell(history_of_peer(event.peer), HistoryKind::connected, std::move(text), {}, now);
 }
 
 void PeerHistory::on_closed(const quic::Closed& event, base::TimePoint now) {
@@ -296,10 +296,10 @@ void PeerHistory::on_closed(const quic::Closed& event, base::TimePoint now) {
     if (is_dial(ended.seen)) {
         const bool wrong = event.reason.cause == quic::CloseCause::wrong_peer;
         settle(ended, {}, wrong ? AddressFate::wrong_peer : AddressFate::no_answer, nullptr, now);
-        return tell(story_of(ended.seen.peer), HistoryKind::dial_failed,
+        return tell(history_of_peer(ended.seen.peer), HistoryKind::dial_failed,
                     purpose + ": " + text_of(event.reason) + ", tried " + text_of(ended.addrs), {}, now);
     }
-    tell(story_of(ended.seen.peer), HistoryKind::closed,
+    tell(history_of_peer(ended.seen.peer), HistoryKind::closed,
          purpose + " after " + text_of(now - ended.seen.since) + ": " + text_of(event.reason), {}, now);
 }
 
@@ -312,24 +312,24 @@ void PeerHistory::path_changed(const paths::PathChanged& changed, const std::str
         text += ", which drops large packets";
     else if (!paths::is_relayed(changed.from))
         text += ", which was slower";
-    tell(story_of(changed.peer), HistoryKind::path_changed, std::move(text), {}, now);
+    tell(history_of_peer(changed.peer), HistoryKind::path_changed, std::move(text), {}, now);
 }
 
 void PeerHistory::on_knock_answered(const base::SocketAddr& remote) {
     for (const auto& [connection, watched] : watched_)
         if (is_dial(watched.seen) && std::ranges::count(watched.addrs, remote) > 0)
-            tried(story_of(watched.seen.peer), remote).knocks = 2;
+            tried(history_of_peer(watched.seen.peer), remote).knocks = 2;
 }
 
 void PeerHistory::dials_in_vain(const base::EndpointId& peer, base::TimePoint now) {
-    tell(story_of(peer), HistoryKind::dial_failed, "it dials this node, and has had no answer so far", {}, now);
+    tell(history_of_peer(peer), HistoryKind::dial_failed, "it dials this node, and has had no answer so far", {}, now);
 }
 
 void PeerHistory::on_unreachable(const base::SocketAddr& remote) {
     for (const auto& [connection, watched] : watched_) {
         const bool asked = std::find(watched.addrs.begin(), watched.addrs.end(), remote) != watched.addrs.end();
         if (asked && is_dial(watched.seen))
-            tried(story_of(watched.seen.peer), remote).fate = AddressFate::nobody_listens;
+            tried(history_of_peer(watched.seen.peer), remote).fate = AddressFate::nobody_listens;
     }
 }
 

@@ -31,6 +31,7 @@
 #include "paths/peer_paths.hpp"
 #include "quic/quic_types.hpp"
 #include "stack/stack_types.hpp"
+#include "transport/session_types.hpp"
 
 namespace grapevine::stack {
 
@@ -132,14 +133,14 @@ public:
     void dialled(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                  const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     // A session to it was wanted, and did not come to be, or was lost. Kept where no connection's end says it already.
-    void no_session(const base::EndpointId& peer, delivery::SessionEnd end, std::string_view why, base::TimePoint now);
+    void no_session(const base::EndpointId& peer, transport::SessionEnd end, std::string_view why, base::TimePoint now);
     void on_connected(const quic::Connected& event, base::TimePoint now);
     void on_closed(const quic::Closed& event, base::TimePoint now);
     // `way`: the new one, for people.
     void path_changed(const paths::PathChanged& changed, const std::string& way, base::TimePoint now);
     void on_knock_answered(const base::SocketAddr& remote);
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
-        story_of(peer).name_elsewhere = std::move(name);
+        history_of_peer(peer).name_elsewhere = std::move(name);
     }
     // A neighbour says that the peer's dial to this node is not answered.
     void dials_in_vain(const base::EndpointId& peer, base::TimePoint now);
@@ -197,8 +198,8 @@ private:
         std::vector<base::SocketAddr> addrs;
     };
 
-    History& story_of(const base::EndpointId& peer);
-    History& story_of(const std::string& name);
+    History& history_of_peer(const base::EndpointId& peer);
+    History& history_of_peer(const std::string& name);
     static void forget_one(History& history);
     void tell(History& history, HistoryKind kind, std::string text, std::vector<base::EndpointId> who,
               base::TimePoint now);

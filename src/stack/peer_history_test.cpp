@@ -102,9 +102,9 @@ TEST(PeerHistory, OfADialThatFailsNoneDid) {
     EXPECT_EQ(history.tried[1].fate, AddressFate::no_answer);
     EXPECT_EQ(history.events.back().kind, HistoryKind::dial_failed);
     EXPECT_EQ(history.events.back().text, "session: handshake timeout, tried 127.0.0.1:1, 127.0.0.1:2");
-    histories.no_session(peer(1), delivery::SessionEnd::unreachable, "unreachable", at(10s));
+    histories.no_session(peer(1), transport::SessionEnd::unreachable, "unreachable", at(10s));
     EXPECT_EQ(history.events.size(), 1U) << "the end of the dial said it";
-    histories.no_session(peer(1), delivery::SessionEnd::unreachable, "no address is known", at(11s));
+    histories.no_session(peer(1), transport::SessionEnd::unreachable, "no address is known", at(11s));
     EXPECT_EQ(history.events.back().text, "no session: no address is known");
 
     histories.dialled({2}, peer(1), wire::kMeshAlpn, {addr(1)}, at(20s));

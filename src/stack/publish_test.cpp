@@ -9,6 +9,7 @@
 #include "base/blake3.hpp"
 #include "stack/admission_testing.hpp"
 #include "stack/cluster_testing.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
 
 namespace grapevine::stack {
@@ -42,7 +43,7 @@ protected:
     }
 
     delivery::Announcement publish(std::size_t index, const base::Bytes& content) {
-        const auto what = cluster_.stack(index).publish(content, cluster_.now());
+        const auto what = cluster_.stack(index).services()->publications.publish(content, cluster_.now());
         EXPECT_TRUE(what);
         cluster_.settle(index);
         return what.value_or(delivery::Announcement{});
@@ -90,7 +91,7 @@ TEST_F(Publish, AnAuthorIsHeldBackBeforeOthersMiss) {
     std::size_t taken = 0;
     std::size_t refused = 0;
     for (std::uint64_t i = 0; i < 4000; ++i) {
-        const auto what = cluster_.stack(0).publish(content_of(100, i), cluster_.now());
+        const auto what = cluster_.stack(0).services()->publications.publish(content_of(100, i), cluster_.now());
         cluster_.settle(0);
         what ? ++taken : ++refused;
         if (!what) ASSERT_EQ(what.error(), delivery::PublishRefusal::ahead);
@@ -140,7 +141,7 @@ TEST_F(Publish, TheSameContentMayBePublishedAgain) {
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged(all_); }, 20s));
     publish(0, content);
     ASSERT_TRUE(cluster_.run_until([&] { return all_told(without(all_, {0}), 3); }, 5s))
-        << "the next life has numbers of its own";
+        << "the next incarnation has numbers of its own";
 }
 
 TEST_F(Publish, UnderLossAndReorderingItIsHadByAllOnce) {
@@ -198,7 +199,8 @@ TEST_F(Publish, SeveralAuthorsAtOnce) {
 
 TEST_F(Publish, ServicesKeepTheirPlaces) {
     form();
-    ASSERT_EQ(cluster_.stack(0).serve("", delivery::Service{1, 1, 1000, 1000}, cluster_.now()), base::Admitted::yes);
+    ASSERT_EQ(cluster_.stack(0).services()->delivery.serve("", delivery::Service{1, 1, 1000, 1000}, cluster_.now()),
+              base::Admitted::yes);
     publish(0, content_of(delivery::kPublicationMax, 6));
     const auto others = without(all_, {0});
     ASSERT_TRUE(cluster_.run_until([&] { return all_told(others); }, 10s));
@@ -217,11 +219,8 @@ TEST_F(Publish, AClosedMeshPublishesToItsMembers) {
     EXPECT_EQ(cluster_.figure(0, "publications.refused.not_admitted"), 0U);
 }
 
-TEST_F(Publish, WithoutAMeshThereIsNobodyToPublishTo) {
-    const std::size_t plain = cluster_.add(std::nullopt, "", {});
-    const auto what = cluster_.stack(plain).publish(base::Bytes(5, 1), cluster_.now());
-    ASSERT_FALSE(what);
-    EXPECT_EQ(what.error(), delivery::PublishRefusal::no_mesh);
+TEST_F(Publish, WithoutAMeshThereIsNoService) {
+    EXPECT_EQ(cluster_.stack(cluster_.add(std::nullopt, "", {})).services(), nullptr);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "base/encoding.hpp"
 #include "paths/likelihood.hpp"
 #include "quic/flight_limit.hpp"
+#include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -34,7 +35,7 @@ std::string words_for(delivery::Ending ending) {
 }
 
 // What keeps this node from the receiver, or from one of those that the name may mean; else how the message ended.
-std::string likely_cause(const Stack& stack, const FailingName& failing, base::TimePoint now) {
+std::string likely_cause(const Stack& stack, const services::FailingName& failing, base::TimePoint now) {
     Why why = stack.why(failing.name, now);
     if (!why.fits.empty()) why = stack.why(why.fits.front().hex(), now);
     const std::string obstacle = is_relayed(why.obstacle.kind) ? "" : text_of(why.obstacle);
@@ -68,7 +69,7 @@ std::string why_unreachable(const Stack& stack, base::TimePoint now) {
     const auto keeps_port = [&](const auto& addr) {
         return std::ranges::count(inner, addr.port, &base::SocketAddr::port) > 0;
     };
-    if (std::ranges::any_of(outer, keeps_port) || node.meshes(now).empty()) return {};
+    if (std::ranges::any_of(outer, keeps_port) || stack.services()->lookup.meshes(now).empty()) return {};
     return "other meshes cannot connect to this gateway: it is behind a NAT that changes its port, and has "
            "no relay; " +
            std::string(kServeRelay);
@@ -83,10 +84,10 @@ void ReachHealth::check(const Stack& stack, telemetry::HealthBoard& board, base:
 
 // Rule 1.
 void ReachHealth::judge_deliveries(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
-    std::vector<FailingName> failing = stack.failing(now);
+    std::vector<services::FailingName> failing = stack.services()->delivery.failing(now);
     if (failing.size() > kNamesTold) failing.resize(kNamesTold);
     auto before = std::exchange(told_, {});
-    for (const FailingName& one : failing) {
+    for (const services::FailingName& one : failing) {
         const std::string name = base::printable(one.name);
         const auto told = before.extract(name);
         told_[name] = one.failures;

@@ -6,7 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
-#include "stack/gossip_links.hpp"
+#include "stack/services.hpp"
+#include "transport/gossip_links.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -28,7 +29,7 @@ struct Kept {
     }
     void save() {
         for (std::size_t i = 0; i < cluster.size(); ++i)
-            disks[cluster.stack(i).id()] = cluster.stack(i).node().known_peers(cluster.now());
+            disks[cluster.stack(i).id()] = cluster.stack(i).known_peers(cluster.now());
     }
     std::map<base::EndpointId, KnownPeers> disks;
     TestCluster cluster{21};
@@ -96,8 +97,8 @@ TEST(Reboot, AFabricComesBack) {
                 }));
     kept.add("mesh2", "broker", {2});
     const auto know_each_other = [&] {
-        return cluster.stack(0).node().meshes(cluster.now()).size() == 1 &&
-               cluster.stack(2).node().meshes(cluster.now()).size() == 1;
+        return cluster.stack(0).services()->lookup.meshes(cluster.now()).size() == 1 &&
+               cluster.stack(2).services()->lookup.meshes(cluster.now()).size() == 1;
     };
     ASSERT_TRUE(cluster.run_until(know_each_other, 30s));
     cluster.run_for(5s);
@@ -110,7 +111,7 @@ TEST(Reboot, AFabricComesBack) {
     EXPECT_TRUE(cluster.run_until(know_each_other, 60s));
 }
 
-// The other one had just dialled its former life, and takes the new connection for one that crossed the old.
+// The other one had just dialled its former incarnation, and takes the new connection for one that crossed the old.
 TEST(Reboot, WhoRestartsRightAfterItJoinedHearsWhatIsSaid) {
     for (std::uint64_t seed = 0; seed < 8; ++seed) {  // Which of two connections is kept depends on the keys.
         TestCluster cluster{seed};
@@ -121,11 +122,11 @@ TEST(Reboot, WhoRestartsRightAfterItJoinedHearsWhatIsSaid) {
         ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 5s));
         cluster.restart_elsewhere(restarted, {other});
         ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 20s));
-        cluster.run_for(2 * kDrainMax);
-        ASSERT_TRUE(cluster.stack(other).publish(base::to_bytes("hello"), cluster.now()));
+        cluster.run_for(2 * transport::kDrainMax);
+        ASSERT_TRUE(cluster.stack(other).services()->publications.publish(base::to_bytes("hello"), cluster.now()));
         cluster.settle(other);
         const auto heard = [&] {
-            const auto figures = cluster.stack(restarted).figures();
+            const auto figures = cluster.stack(restarted).named_counters();
             return std::any_of(figures.begin(), figures.end(),
                                [](const auto& f) { return f.name == "publications.fetched" && f.value == 1; });
         };

@@ -6,6 +6,7 @@
 #include "base/encoding.hpp"
 #include "paths/likelihood.hpp"
 #include "paths/relay_addrs.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 
@@ -58,7 +59,9 @@ std::vector<node::KnownRelay> RelayPlan::learned() const {
     std::vector<node::KnownRelay> relays = node.known_relays().relays;
     const bool is_served = std::ranges::any_of(relays, [](const auto& relay) { return relay.server.has_value(); });
     if (!is_served || node.observed().is_behind_nat()) {
-        const std::vector<node::KnownRelay> others = node.relays_of_others();
+        const std::vector<node::KnownRelay> others = stack_.services() != nullptr
+                                                         ? stack_.services()->lookup.relays_of_others()
+                                                         : std::vector<node::KnownRelay>{};
         relays.insert(relays.begin(), others.begin(), others.end());
     }
     std::erase_if(relays, [&](const auto& relay) { return std::ranges::count(served_urls_, relay.url) > 0; });
@@ -103,7 +106,7 @@ void RelayPlan::refresh(base::TimePoint now) {
     for (const node::KnownRelay& relay : learned_)
         urls.push_back(relay.url);
     if (urls.empty() && links_.empty() && !stack_.has_neighbor())
-        for (const paths::SeedStanding& seed : stack_.node().seeds())
+        for (const paths::SeedProgress& seed : stack_.node().seeds())
             for (const wire::TransportAddr& addr : seed.addr.addrs)
                 if (const auto* url = std::get_if<wire::RelayUrl>(&addr)) add_url(urls, *url);
     for (const wire::RelayUrl& url : paths::one_version_of(std::move(urls), stack_.node().address_book().family()))
@@ -146,7 +149,8 @@ const wire::RelayUrl& RelayPlan::relay_of(const wire::RelayUrl& link) const {
 }
 
 std::string RelayPlan::token() const {
-    node::AdmissionView view = stack_.node().admission();
+    services::AdmissionView view =
+        stack_.services() != nullptr ? stack_.services()->admission.view() : services::AdmissionView{};
     view.visits.insert(view.visits.begin(), view.ticket);
     std::string token;
     for (const base::Bytes& ticket : view.visits) {
@@ -163,7 +167,8 @@ base::Status RelayPlan::admits(const base::EndpointId& client, std::string_view 
         if (auto ticket = base::base32_decode(text); ticket && !ticket->empty()) tickets.push_back(std::move(*ticket));
         token.remove_prefix(std::min(token.size(), text.size() + 1));
     }
-    return stack_.node().admits_to_relay(client, tickets, now);
+    return stack_.services() != nullptr ? stack_.services()->admission.admits_to_relay(client, tickets, now)
+                                        : base::Status{};
 }
 
 }  // namespace grapevine::stack

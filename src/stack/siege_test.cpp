@@ -6,9 +6,10 @@
 #include <gtest/gtest.h>
 
 #include "stack/mesh_health.hpp"
-#include "stack/mesh_sessions.hpp"
+#include "stack/services.hpp"
 #include "stack/siege_testing.hpp"
 #include "telemetry/health_codes.hpp"
+#include "transport/mesh_sessions.hpp"
 #include "wire/delivery.hpp"
 
 namespace grapevine::stack {
@@ -29,14 +30,14 @@ wire::Deliver deliver(std::uint64_t sequence) {
 class Outsider : public Siege {
 protected:
     Outsider() : insider_(add_peer(2)), outsider_(add_peer(3)) {
-        EXPECT_EQ(victim_.serve("", delivery::Service{}, now_), base::Admitted::yes);
+        EXPECT_EQ(victim_.services()->delivery.serve("", delivery::Service{}, now_), base::Admitted::yes);
         insider_ticket_ = signed_by(authority(), ticket_for(insider_.key.id(), 2));
         const auto session = greet(insider_, insider_ticket_);
         wire::SyncTurn turn;
         turn.statements = {digest_of(insider_, 10, insider_ticket_)};
         send(insider_, session, kBidi, wire::encode(turn), true);
         EXPECT_EQ(victim_.node().directory(now_).size(), 2U) << "the insider is in";
-        victim_.take_revocations(list_of(1, {{66, kWallStartS + 86'400}}), now_);
+        victim_.services()->admission.take_revocations(list_of(1, {{66, kWallStartS + 86'400}}), now_);
     }
 
     wire::AdmissionTicket own() const { return ticket_for(outsider_.key.id(), 3); }
@@ -235,7 +236,7 @@ TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
     send(outsider_, link, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
     EXPECT_EQ(figure("admission.strangers"), 1U) << "a visitor has no place in the topic";
     // It is put out like a member.
-    victim_.take_revocations(list_of(2, {{3, kWallStartS + 86'400}}), now_);
+    victim_.services()->admission.take_revocations(list_of(2, {{3, kWallStartS + 86'400}}), now_);
     settle();
     EXPECT_EQ(figure("admission.visitors"), 0U);
     send(outsider_, session, kBidi, wire::encode(wire::Ping{8}), true);
@@ -254,7 +255,7 @@ TEST_F(Outsider, WhoOnlyConnectsDoesNotTakeTheMembersPlaces) {
     EXPECT_EQ(figure("mesh.pings_answered"), 1U);
     run_for(base::strangers::kProofWithin + 1s);
     EXPECT_EQ(ledger_[telemetry::Kind::gossip_link].alive(), 0U);
-    run_for(kMeshIdle);  // The insider has left a stream open.
+    run_for(transport::kMeshIdle);  // The insider has left a stream open.
     EXPECT_LE(ledger_[telemetry::Kind::connection].alive(), 1U);
 }
 

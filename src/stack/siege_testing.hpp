@@ -184,7 +184,7 @@ protected:
     }
 
     std::uint64_t figure(std::string_view name) const {
-        for (const auto& f : victim_.figures())
+        for (const auto& f : victim_.named_counters())
             if (f.name == name) return f.value;
         ADD_FAILURE() << "no figure " << name;
         return 0;

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "stack/connection_spans.hpp"
 #include "stack/traces_testing.hpp"
+#include "transport/connection_spans.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -268,19 +268,21 @@ TEST_F(Spans, AHandshakeOfAnotherThatFailsIsToldByWhoRefusedIt) {
 TEST_F(Spans, AFloodOfFailedHandshakesIsCountedAndNotTold) {
     boot(2);
     constexpr std::uint64_t kMore = 9;
-    for (std::uint64_t i = 0; i < ConnectionSpans::kRefusedRate.burst + kMore; ++i)
+    for (std::uint64_t i = 0; i < transport::ConnectionSpans::kRefusedRate.burst + kMore; ++i)
         knock(traced.cluster, 1, 0);
     take_more();
-    EXPECT_EQ(of(0, "mesh.peer.connect_failed").size(), ConnectionSpans::kRefusedRate.burst);
-    const auto figures = traced.cluster.stack(0).figures();
-    const auto untold = std::find_if(figures.begin(), figures.end(),
-                                     [](const Figure& figure) { return figure.name == "quic.handshakes_untold"; });
+    EXPECT_EQ(of(0, "mesh.peer.connect_failed").size(), transport::ConnectionSpans::kRefusedRate.burst);
+    const auto figures = traced.cluster.stack(0).named_counters();
+    const auto untold = std::find_if(figures.begin(), figures.end(), [](const NamedCounter& figure) {
+        return figure.name == "quic.handshakes_untold";
+    });
     ASSERT_NE(untold, figures.end());
     EXPECT_EQ(untold->value, kMore);
     traced.cluster.run_for(1s);
     knock(traced.cluster, 1, 0);
     take_more();
-    EXPECT_EQ(of(0, "mesh.peer.connect_failed").size(), ConnectionSpans::kRefusedRate.burst + 1) << "it is told again";
+    EXPECT_EQ(of(0, "mesh.peer.connect_failed").size(), transport::ConnectionSpans::kRefusedRate.burst + 1)
+        << "it is told again";
 }
 
 TEST_F(Spans, AnExchangeIsOneTraceOfBothSidesThatSaysWhatWasExchanged) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "stack/stack_impl.hpp"
 #include "wire/address_offer.hpp"
 #include "wire/path_probe.hpp"
@@ -31,12 +32,12 @@ Stack::~Stack() = default;
 
 void Stack::start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
     impl_->addrs_ = addrs;
-    impl_->drive(now, [&](auto& out) { impl_->node_.start(addrs, now, out); });
+    impl_->drive(now, [&] { impl_->node_.start(addrs, now); });
 }
 
 void Stack::set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
     impl_->addrs_ = addrs;
-    impl_->drive(now, [&](auto& out) { impl_->node_.set_addrs(addrs, now, out); });
+    impl_->drive(now, [&] { impl_->node_.set_addrs(addrs, now); });
 }
 
 void Stack::set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
@@ -46,7 +47,7 @@ void Stack::set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::Ti
 
 void Stack::set_load(const wire::Load& load, base::TimePoint now) {
     impl_->load_ = load;
-    impl_->drive(now, [&](auto& out) { impl_->node_.set_load(load, now, out); });
+    impl_->drive(now, [&] { impl_->node_.set_load(load, now); });
 }
 
 void Stack::on_datagram(const quic::ReceivedDatagram& datagram, base::TimePoint now) {
@@ -71,7 +72,7 @@ void Stack::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) 
     impl_->pump(now);
     impl_->report_heard();  // Else the answer to the last probe would count for the one that the hint asks for.
     for (const auto& peer : impl_->links_.peers_at(remote))
-        impl_->drive(now, [&](node::Effects& out) { impl_->node_.on_unreachable(peer, now, out); });
+        impl_->drive(now, [&] { impl_->node_.on_unreachable(peer, now); });
 }
 
 void Stack::on_deadline(base::TimePoint now) {
@@ -112,50 +113,53 @@ const node::Node& Stack::node() const {
     return impl_->node_;
 }
 
+Services* Stack::services() {
+    return impl_->services_.get();
+}
+
+const Services* Stack::services() const {
+    return impl_->services_.get();
+}
+
+std::pair<node::Context, transport::StreamTable&> Stack::ports() {
+    GRAPEVINE_ASSERT(impl_->streams_.has_value(), "only a node of a mesh has services");
+    return {impl_->node_.context(), *impl_->streams_};
+}
+
+transport::StreamService& Stack::adopt(std::unique_ptr<transport::StreamService> service) {
+    impl_->node_.add(*service);
+    impl_->streams_->add(*service);
+    return *impl_->added_.emplace_back(std::move(service));
+}
+
+KnownPeers Stack::known_peers(base::TimePoint now) const {
+    KnownPeers known = impl_->node_.known_peers(now);
+    if (impl_->services_) known.gateways = impl_->services_->lookup.known_gateways(now);
+    return known;
+}
+
 RequestId Stack::ping(const base::EndpointId& peer, base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.ping(peer, now, out); });
+    return impl_->drive(now, [&] { return impl_->node_.ping(peer, now); });
 }
 
 std::vector<NeighborRow> Stack::neighbors(base::TimePoint now) const {
     return impl_->neighbors(now);
 }
 
-base::Status Stack::set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
-                                  base::TimePoint now) {
-    return impl_->drive(now,
-                        [&](auto& out) { return impl_->node_.set_admission(authority, std::move(ticket), now, out); });
-}
-
-base::Status Stack::take_ticket(const wire::SignedTicket& ticket, base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.take_ticket(ticket, now, out); });
-}
-
-base::Status Stack::trust(const base::EndpointId& authority, base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.trust(authority, now, out); });
-}
-
-base::Status Stack::distrust(const base::EndpointId& authority, base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.distrust(authority, now, out); });
-}
-
-void Stack::take_revocations(base::ByteView envelope, base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) { impl_->node_.take_revocations(envelope, now, out); });
-}
-
 base::Status Stack::join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
                                base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.join_topic(topic, bootstrap, now, out); });
+    return impl_->drive(now, [&] { return impl_->node_.join_topic(topic, bootstrap, now); });
 }
 
 void Stack::leave_topic(const base::TopicId& topic, base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) { impl_->node_.leave_topic(topic, now, out); });
+    impl_->drive(now, [&] { impl_->node_.leave_topic(topic, now); });
 }
 
 base::Status Stack::broadcast(const base::TopicId& topic, base::ByteView content, base::TimePoint now) {
     if (!impl_->links_.take_room(topic, content.size(), now))
         return base::fail(base::ErrorCode::exhausted,
                           "topic '" + topic.short_hex() + "': a neighbour has not taken what was broadcast before");
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.broadcast(topic, content, now, out); });
+    return impl_->drive(now, [&] { return impl_->node_.broadcast(topic, content, now); });
 }
 
 base::Result<quic::ConnectionRef> Stack::connect(const wire::EndpointAddr& peer, std::string_view alpn,
@@ -165,8 +169,8 @@ base::Result<quic::ConnectionRef> Stack::connect(const wire::EndpointAddr& peer,
         return base::invalid("ALPN '" + std::string(alpn) + "': belongs to the node itself");
     if (impl_->app_.size() >= kAppConnectionsMax)
         return base::fail(base::ErrorCode::exhausted, "connect: too many connections are open");
-    impl_->node_.learn_address(peer, now);
-    auto connection = impl_->endpoint_.connect(peer.id, impl_->ways_to(peer.id), alpn, now);
+    impl_->drive(now, [&] { impl_->node_.learn_address(peer, paths::AddressSource::ticket); });
+    auto connection = impl_->endpoint_.connect(peer.id, impl_->paths_to(peer.id), alpn, now);
     if (connection) impl_->app_.try_emplace(*connection, impl_->ledger_, telemetry::Kind::app_connection);
     if (connection) impl_->note_dial(*connection, peer.id, alpn, now);
     return connection;
@@ -220,10 +224,6 @@ wire::EndpointAddr Stack::addr() const {
     return addr;
 }
 
-fabric::QuestionId Stack::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now) {
-    return impl_->drive(now, [&](auto& out) { return impl_->node_.ask(name, deadline, now, out); });
-}
-
 std::uint64_t Stack::turned_away() const {
     const quic::Counters& c = impl_->endpoint_.counters();
     return c.dropped_unproven + c.dropped_source_limit + c.dropped_handshake_limit + c.dropped_connection_limit +
@@ -238,9 +238,9 @@ std::vector<SeedRow> Stack::seeds(base::TimePoint now) const {
     return impl_->rows_of(impl_->node_.seeds(), now);
 }
 
-std::optional<directory::Twin> Stack::twin(base::TimePoint now) const {
-    auto twin = impl_->node_.twin();
-    return twin && impl_->silence_.is_told(*twin, now) ? std::move(twin) : std::nullopt;
+std::optional<directory::DuplicateKey> Stack::duplicate_key(base::TimePoint now) const {
+    auto duplicate = impl_->node_.duplicate_key();
+    return duplicate && impl_->silence_.is_told(*duplicate, now) ? std::move(duplicate) : std::nullopt;
 }
 
 Why Stack::why(std::string_view name, base::TimePoint now) const {
@@ -251,8 +251,8 @@ std::vector<base::EndpointId> Stack::cut_off(base::TimePoint now) const {
     return impl_->cut_off(now);
 }
 
-std::vector<Figure> Stack::figures() const {
-    return impl_->figures();
+std::vector<NamedCounter> Stack::named_counters() const {
+    return impl_->named_counters();
 }
 std::vector<telemetry::Metric> Stack::metrics(base::TimePoint now) const {
     return impl_->metrics(now);

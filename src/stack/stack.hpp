@@ -11,23 +11,25 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bounded.hpp"
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
 #include "base/rng.hpp"
-#include "directory/twin.hpp"
+#include "directory/duplicate_key.hpp"
 #include "node/node.hpp"
 #include "quic/quic_types.hpp"
-#include "stack/failing_names.hpp"
 #include "stack/seed_row.hpp"
 #include "stack/stack_types.hpp"
 #include "stack/why.hpp"
 #include "telemetry/ledger.hpp"
-#include "wire/admission.hpp"
+#include "transport/streams.hpp"
 
 namespace grapevine::stack {
+
+struct Services;
 
 class Stack {
 public:
@@ -83,16 +85,24 @@ public:
     // Graceful leave: says so to the mesh and to every topic, closes everything, then reports Left (within 1.5 s).
     void leave(base::TimePoint now);
 
-    // What the node knows: names, the directory, other meshes, who is admitted. Its inputs go through this class.
+    // What the kernel knows: names, the directory, addresses. Its inputs go through this class.
     [[nodiscard]] const node::Node& node() const;
+    // Delivery, lookups, admission and the others (services.hpp). Null without a mesh.
+    [[nodiscard]] Services* services();
+    [[nodiscard]] const Services* services() const;
+    // Adds a further service to a mesh node, and returns it. The stack owns it. Its constructor takes a node::Context
+    // and a transport::StreamTable&, then `more`. If the stack has started, Service::on_start() is not called.
+    template <typename S, typename... More>
+    S& add_service(More&&... more) {
+        const auto [context, table] = ports();
+        return static_cast<S&>(adopt(std::make_unique<S>(context, table, std::forward<More>(more)...)));
+    }
+    // Whom to look for after a restart (MeshConfig::known).
+    [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
 
     // Mesh. Ping measures a round trip of a frame to the peer's mesh service, not only to its transport; 5 s deadline.
     RequestId ping(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] std::vector<NeighborRow> neighbors(base::TimePoint now) const;
-
-    // Names of any mesh of the fabric, or an id of the own one: where they are. Reported as fabric::Done, once, by the
-    // deadline.
-    fabric::QuestionId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
 
     // In its mesh. Without one it hears and tells nothing.
     [[nodiscard]] bool has_neighbor() const;
@@ -102,54 +112,13 @@ public:
     [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
     // The same with those of its fabric, while it is a gateway on duty that reaches no other mesh.
     [[nodiscard]] std::vector<SeedRow> missed_fabric_seeds(base::TimePoint now) const;
-    // To which messages keep failing.
-    [[nodiscard]] std::vector<FailingName> failing(base::TimePoint now) const;
-    // Another running node that has this node's key, while it was heard of lately (twin_silence.hpp).
-    [[nodiscard]] std::optional<directory::Twin> twin(base::TimePoint now) const;
+    // Another running node that has this node's key, while it was heard of lately (duplicate_key_silence.hpp).
+    [[nodiscard]] std::optional<directory::DuplicateKey> duplicate_key(base::TimePoint now) const;
 
     // What this node can tell of a name, an id or the beginning of one (why.hpp).
     [[nodiscard]] Why why(std::string_view name, base::TimePoint now) const;
     // Members that this node tried to reach lately, in vain, because both are behind NATs and no relay is known.
     [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
-
-    // Delivery (docs/delivery.md). Each submitted message is reported as Finished, once; what comes for a served name,
-    // or for the empty one, as Handle, which the application answers.
-    tl::expected<delivery::MessageId, delivery::SubmitRefusal> submit(delivery::Submission submission,
-                                                                      base::TimePoint now);
-    void cancel(delivery::MessageSequence message, base::TimePoint now);
-    [[nodiscard]] base::Admitted serve(const std::string& name, const delivery::Service& service, base::TimePoint now);
-    void stop_serving(const std::string& name, base::TimePoint now);
-    delivery::Answered answer(delivery::HandleId handle, delivery::Answer answer, base::TimePoint now);
-
-    // Content for every node of the mesh, up to 1 MiB: each reports it once, or that it missed it (PublicationReport).
-    tl::expected<delivery::Announcement, delivery::PublishRefusal> publish(base::Bytes content, base::TimePoint now);
-
-    // Another mesh, watched through one gateway of it at a time (node/mesh_watches.hpp): reported by WatchReport. And
-    // the list of meshes, as a gateway of the own mesh tells it: reported as MeshAppeared and MeshGone. Errors: as
-    // Node's.
-    base::Status watch(std::string_view mesh, base::TimePoint now);
-    void unwatch(std::string_view mesh, base::TimePoint now);
-    base::Status watch_meshes(base::TimePoint now);
-    void unwatch_meshes(base::TimePoint now);
-
-    // Streams by name: one is asked for by submit() of kind stream, and open when that is Finished `acknowledged`; or
-    // asked for by a Handle of kind stream, and open when it was answered `done` in time. Then StreamBytes come until
-    // StreamOver does, once (byte_streams.hpp). write() takes what there is room for; StreamRoom follows if that was
-    // less than given. reset() ends both directions.
-    base::Result<std::size_t> write(const ByteStreamRef& stream, base::ByteView data, node::Last last,
-                                    base::TimePoint now);
-    void consume(const ByteStreamRef& stream, std::size_t bytes, base::TimePoint now);
-    void reset(const ByteStreamRef& stream, std::uint32_t code, base::TimePoint now);
-
-    // Admission to the mesh while it runs. A policy is an authority, absent for an open mesh, and the own ticket; whom
-    // the new one does not admit is put out. A list of revocations counts if it is newer than the known one.
-    base::Status set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
-                               base::TimePoint now);
-    // These as node/node.hpp has them.
-    base::Status take_ticket(const wire::SignedTicket& ticket, base::TimePoint now);
-    base::Status trust(const base::EndpointId& authority, base::TimePoint now);
-    base::Status distrust(const base::EndpointId& authority, base::TimePoint now);
-    void take_revocations(base::ByteView envelope, base::TimePoint now);
 
     // Gossip topics of the application. Joining twice adds peers. Bootstrap peers are retried for ever, with backoff.
     base::Status join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
@@ -175,16 +144,19 @@ public:
     [[nodiscard]] const base::EndpointId& id() const;
     // Own id and current direct addresses: what a ticket holds.
     [[nodiscard]] wire::EndpointAddr addr() const;
-    [[nodiscard]] std::vector<Figure> figures() const;
+    [[nodiscard]] std::vector<NamedCounter> named_counters() const;
     // The figures as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
     [[nodiscard]] const telemetry::Ledger& ledger() const;
-    // What the laws allow at this moment to each kind that the stack makes; and how they were kept.
+    // What the invariants allow at this moment to each kind that the stack makes; and how they were kept.
     [[nodiscard]] telemetry::Allowances allowances() const;
     [[nodiscard]] const telemetry::LeakLimits& leak_limits() const;
 
 private:
     class Impl;
+    [[nodiscard]] std::pair<node::Context, transport::StreamTable&> ports();
+    transport::StreamService& adopt(std::unique_ptr<transport::StreamService> service);
+
     std::unique_ptr<Impl> impl_;
 };
 

@@ -78,35 +78,34 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
                     config, [this](const auto& peer, const auto& addr) { return trust_in(peer, addr); },
                     [this](const auto& remote) { return source_of(remote); }),
                 key, rng, ledger),
-      node_(node::Config{config.mesh, incarnation_, config.recorder, [this](const auto& peer) { return rtt_of(peer); },
-                         [this](const auto& peer) { return delivers_to(peer); },
-                         [this](const auto& peer) { return links_.source_of(peer); },
-                         [this](const auto& peer) { return guessing_.offer(peer, node_.observed().mapping(), now_); }},
-            key, rng, ledger),
+      node_(node::Config{
+                config.mesh, config.recorder, [this](const auto& peer) { return rtt_of(peer); },
+                [this](const auto& peer) { return links_.source_of(peer); },
+                [this](const auto& peer) { return guessing_.offer(peer, node_.observed().mapping(), node_.now()); }},
+            key, rng, ledger, wants_.node),
       connection_spans_(config.recorder, node_, endpoint_),
       mesh_spans_(config.recorder, node_, endpoint_, connection_spans_),
       peer_paths_(paths::PeerPathsConfig{}, rng),
       guessing_(paths::PortGuessingConfig{}, rng),
       links_(
-          endpoint_, ledger, [this](const base::EndpointId& peer) { return ways_to(peer); },
+          endpoint_, ledger, [this](const base::EndpointId& peer) { return paths_to(peer); },
           [this](const base::EndpointId& peer) { return node_.is_neighbor(peer); }),
-      deliveries_(endpoint_),
-      byte_streams_(endpoint_, ledger),
-      local_streams_(ledger),
-      payload_streams_(endpoint_, ledger,
-                       [this](delivery::MessageSequence message) { return node_.payload(message); }) {
+      delivery_spans_(config.recorder, node_.tracer(), [this](const auto& peer) { return delivers_to(peer); }) {
     if (!config.mesh) return;
     sessions_.emplace(
         endpoint_, ledger, mesh_spans_,
         wire::Hello{1, config.mesh->mesh, config.mesh->type, incarnation_.value, {}, {}, {}, config.mesh->release},
-        [this](const base::EndpointId& peer) { return ways_to(peer); },
-        PeerPolicy{[this](const auto& peer, const auto& hello, node::Caller caller, base::TimePoint now) {
-                       if (caller == node::Caller::us && hello.mesh != config_.mesh->mesh)
-                           peer_history_.found_elsewhere(peer,
-                                                         hello.mesh + '.' + hello.type + '.' + peer.hex().substr(0, 6));
-                       return node_.greet(peer, hello, caller, now);
-                   },
-                   [this](const base::EndpointId& peer) { return node_.ticket_for(peer); }});
+        [this](const base::EndpointId& peer) { return paths_to(peer); },
+        transport::PeerPolicy{[this](const auto& peer, const auto& hello, node::Caller caller, base::TimePoint now) {
+                                  if (caller == node::Caller::us && hello.mesh != config_.mesh->mesh)
+                                      peer_history_.found_elsewhere(
+                                          peer, hello.mesh + '.' + hello.type + '.' + peer.hex().substr(0, 6));
+                                  return node_.greet(peer, hello, caller, now);
+                              },
+                              [this](const base::EndpointId& peer) { return services_->admission.ticket_for(peer); }});
+    streams_.emplace(node_.context(), endpoint_, *sessions_, wants_.sessions);
+    services_ = std::make_unique<Services>(node_, *streams_, delivery_spans_, incarnation_,
+                                           [this](Event event) { emit(std::move(event)); });
 }
 
 void Stack::Impl::run() {
@@ -123,20 +122,20 @@ void Stack::Impl::send(node::SendMessage& message) {
     const auto frame = links_.frame_of(message.message);
     if (!frame) return;
     for (const base::EndpointId& peer : message.to) {
-        auto span = frame_sent(config_.recorder, peer, message.message);
+        auto span = transport::frame_sent(config_.recorder, peer, message.message);
         links_.send(peer, message.topic, *frame, now_, wants_.links);
         if (span) config_.recorder->end(std::move(span));
     }
 }
 
 void Stack::Impl::probe_session(const node::ProbeSession& probe) {
-    if (probe.another_life) links_.follow(probe.peer, now_);
+    if (probe.another_incarnation) links_.follow(probe.peer, now_);
     if (sessions_) sessions_->probe(probe.peer, now_, wants_.sessions);
 }
 
 // The session to a dead peer ends as well: the outbox has given it up, and would wait for ever for it to come up.
 void Stack::Impl::carry_out(node::Effects& effects) {
-    SessionEffects& sessions = wants_.sessions;
+    transport::SessionEffects& sessions = wants_.sessions;
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](node::Event& e) { report(e); },
@@ -148,7 +147,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                            if (sessions_ && e.why == node::Abandonment::gone)
                                sessions_->give_up(e.peer, now_, sessions);
                        },
-                       [&](node::ProbePeer& e) { links_.probe(e.peer, node_.at(now_)); },
+                       [&](node::ProbePeer& e) { links_.probe(e.peer, node_.health().at(now_)); },
                        [&](node::ProbeSession& e) { probe_session(e); },
                        [&](node::CloseSessions& e) {
                            sessions_->close_sessions(e.peer, now_, sessions);
@@ -158,16 +157,9 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                        [&](node::SendFrame& e) { sessions_->send(e, now_, sessions); },
                        [&](node::EndExchange& e) { sessions_->end(e, now_, sessions); },
                        [&](node::OpenNats& e) { let_in(e); },
-                       [&](delivery::WantSession& e) { sessions_->want_session(e.peer, now_, sessions); },
-                       [&](delivery::ReleaseSession& e) { sessions_->release_session(e.peer, now_); },
-                       [&](delivery::SendDeliver& e) { deliveries_.send(std::move(e), wants_.deliveries); },
-                       [&](delivery::SendOpenStream& e) { send(e); },
-                       [&](delivery::SendLarge& e) { send(e); },
-                       [&](delivery::TakePayload& e) { payload_streams_.take(e, wants_.deliveries); },
-                       [&](delivery::SendOutcome& e) { say(e); },
-                       [&](delivery::SendWindow& e) { deliveries_.say(e.peer, e.frame, wants_.deliveries); },
-                       [&](node::ResetStream& e) { byte_streams_.reset(ref_of(e.stream), e.code, wants_.deliveries); },
-                       [&](auto& stream) { carry(stream); },
+                       [&](node::HoldSession& e) { sessions_->want_session(e.peer, now_, sessions); },
+                       [&](node::FreeSession& e) { sessions_->release_session(e.peer, now_); },
+                       [&](auto& of_paths) { carry(of_paths); },
                    },
                    effect);
 }
@@ -178,65 +170,53 @@ void Stack::Impl::report(node::Event& event) {
     const bool is_known = changed != nullptr && changed->change <= EntryChange::updated;
     if (is_known && endpoint_.is_dialling(changed->id))
         endpoint_.add_candidates(changed->id, node_.candidates(changed->id, now_), now_);
-    std::visit(Overloaded{
-                   [&](delivery::Finished& e) { report(e); },
-                   [&](delivery::Handle& e) { report(e); },
-                   [&](delivery::HandlerLate& e) { report(e); },
-                   [&](auto& e) { emit(Event(std::move(e))); },
-               },
-               event);
+    std::visit([&](auto& e) { emit(Event(std::move(e))); }, event);
 }
 
-void Stack::Impl::carry_out(LinkEffects& effects) {
-    node::Effects& out = wants_.node;
-    if (effects.size() > work_.kKeptMax) out.reserve(2 * effects.size());  // Most are reported, and sent on.
+void Stack::Impl::carry_out(transport::LinkEffects& effects) {
+    if (effects.size() > work_.kKeptMax) wants_.node.reserve(2 * effects.size());  // Most are reported, and sent on.
     for (auto& effect : effects)
         std::visit(Overloaded{
-                       [&](GossipReceived& e) {
-                           within(frame_received(config_.recorder, e.from, e.message),
-                                  [&] { node_.on_gossip(e.from, e.topic, std::move(e.message), now_, out); });
+                       [&](transport::GossipReceived& e) {
+                           within(transport::frame_received(config_.recorder, e.from, e.message),
+                                  [&] { node_.on_gossip(e.from, e.topic, std::move(e.message), now_); });
                            links_.review(e.from);
                        },
-                       [&](LinkDialled& e) { note_dial(e.connection, e.peer, wire::kGossipAlpn, now_); },
-                       [&](LinkUp& e) {
+                       [&](transport::LinkDialled& e) { note_dial(e.connection, e.peer, wire::kGossipAlpn, now_); },
+                       [&](transport::LinkUp& e) {
                            const auto connection = links_.current(e.peer);
                            const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt;
                            const bool dialled = stats && stats->origin == quic::Origin::outgoing;
                            node_.on_link_up(e.peer, dialled ? std::optional(stats->remote) : std::nullopt, now_);
                        },
-                       [&](PeerSendsElsewhere& e) { node_.on_peer_elsewhere(e.peer, now_); },
-                       [&](LinkLost& e) {
-                           if (e.reason.cause == quic::CloseCause::application_remote && e.reason.code == kCloseRefused)
-                               node_.on_refused(e.peer, e.reason.text, now_, out);
-                           node_.on_link_lost(e.peer, link_end(e.reason), describe(e.reason), now_, out);
+                       [&](transport::PeerSendsElsewhere& e) { node_.on_peer_elsewhere(e.peer, now_); },
+                       [&](transport::LinkLost& e) {
+                           if (e.reason.cause == quic::CloseCause::application_remote &&
+                               e.reason.code == transport::kCloseRefused)
+                               node_.on_refused(e.peer, e.reason.text, now_);
+                           node_.on_link_lost(e.peer, link_end(e.reason), describe(e.reason), now_);
                        },
                    },
                    effect);
 }
 
-void Stack::Impl::carry_out(SessionEffects& effects) {
-    node::Effects& out = wants_.node;
+void Stack::Impl::carry_out(transport::SessionEffects& effects) {
     for (auto& effect : effects)
         std::visit(Overloaded{
-                       [&](FrameCame& e) { node_.on_frame(e.from, e.exchange, std::move(e.frame), now_, out); },
-                       [&](ExchangeOver& e) { node_.on_exchange_over(e.peer, e.exchange, e.error, now_, out); },
-                       [&](SessionDialled& e) { note_dial(e.connection, e.peer, wire::kMeshAlpn, now_); },
-                       [&](SessionBegan& e) { node_.on_session_began(e.peer, now_, out); },
-                       [&](SessionDenied& e) { node_.on_denied(e.peer, e.why, now_, out); },
-                       [&](RefusedByPeer& e) { node_.on_refused(e.peer, e.text, now_, out); },
-                       [&](SessionUp& e) {
-                           deliveries_.on_session_up(e.peer, e.connection);
-                           node_.on_session_up(e.peer, delivery::Incarnation{e.incarnation}, kFirstWindow, now_, out);
-                       },
-                       [&](SessionDown& e) {
+                       [&](transport::FrameCame& e) { node_.on_frame(e.from, e.exchange, std::move(e.frame), now_); },
+                       [&](transport::ExchangeOver& e) { node_.on_exchange_over(e.peer, e.exchange, e.error, now_); },
+                       [&](transport::SessionDialled& e) { note_dial(e.connection, e.peer, wire::kMeshAlpn, now_); },
+                       [&](transport::SessionBegan& e) { node_.on_session_began(e.peer, now_); },
+                       [&](transport::SessionDenied& e) { services_->admission.on_denied(e.peer, e.why, now_); },
+                       [&](transport::RefusedByPeer& e) { node_.on_refused(e.peer, e.text, now_); },
+                       [&](transport::SessionUp& e) { streams_->on_session_up(e, now_); },
+                       [&](transport::SessionDown& e) {
                            peer_history_.no_session(e.peer, e.end, e.error, now_);
-                           node_.on_session_down(e.peer, e.end, now_, out);
+                           streams_->on_session_down(e, now_);
                        },
-                       [&](SessionEnded& e) {
-                           deliveries_.on_session_end(e.connection, wants_.deliveries);
-                           byte_streams_.on_session_end(e.connection, wants_.deliveries);
-                           payload_streams_.on_session_end(e.connection, wants_.deliveries);
-                           if (e.standing) node_.on_session_ended(e.peer, *e.standing);
+                       [&](transport::SessionEnded& e) {
+                           streams_->on_session_ended(e.connection, now_);
+                           if (e.standing) node_.on_session_ended(e.peer, *e.standing, now_);
                        },
                    },
                    effect);
@@ -250,7 +230,7 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
     const auto before = std::exchange(local_addrs_, addrs);
     const auto gone = ips_missing(before, addrs);
     const bool has_new = !before.empty() && !ips_missing(addrs, before).empty();
-    if (has_new) node_.on_new_address(now, wants_.node);
+    if (has_new) node_.on_new_address(now);
     if (has_new || !gone.empty()) {
         node_.forget_observers();  // Who sees this node now says so when its way is verified.
         peer_paths_.on_network_changed(now, wants_.paths);
@@ -277,7 +257,8 @@ void Stack::Impl::pump(base::TimePoint now) {
     links_.release();
     while (auto flow = links_.poll_flow(now))
         emit(std::move(*flow));
-    write_on();
+    while (streams_ && streams_->write_more(now))
+        run();
 }
 
 // What a connection's coming and going leads to belongs to its span.
@@ -297,7 +278,7 @@ void Stack::Impl::on_event(quic::Event& event) {
                 on_closed(*closed);
                 run();
             });
-    if (on_path_event(event) || on_delivery_event(event)) return;
+    if (on_path_event(event) || (streams_ && streams_->on_event(event, now_))) return;
     const quic::ConnectionRef connection = std::visit([](const auto& e) { return e.connection; }, event);
     if (links_.owns(connection)) {
         std::visit(
@@ -341,7 +322,8 @@ void Stack::Impl::on_event(quic::Event& event) {
 }
 
 void Stack::Impl::emit(Event event) {
-    peer_history_.on(event, now_);
+    if (const auto* finished = report_in<delivery::Finished>(event)) peer_history_.on(*finished, node_.now());
+    peer_history_.on(event, std::max(now_, node_.now().time()));
     events_.push_back(std::move(event));
 }
 
@@ -361,7 +343,8 @@ void Stack::Impl::on_connected(const quic::Connected& event) {
     if (event.alpn == wire::kGossipAlpn) return links_.on_connected(event, now_, wants_.links);
     if (event.alpn == wire::kMeshAlpn && sessions_) return sessions_->on_connected(event, now_, wants_.sessions);
     if (!app_.contains(event.connection)) {
-        if (!node_.admits_to_protocol(event.peer, event.alpn)) return refuse_protocol(event);
+        if (services_ && !services_->admission.admits_to_protocol(event.peer, event.alpn))
+            return refuse_protocol(event);
         if (app_.size() >= kAppConnectionsMax) {
             ++app_dropped_;
             return endpoint_.close(event.connection, 0, "too many connections", now_);
@@ -385,8 +368,8 @@ void Stack::Impl::on_closed(const quic::Closed& event) {
 }
 
 const telemetry::OpenSpan* Stack::Impl::cause_of(std::string_view alpn, const base::EndpointId& peer) const {
-    if (alpn == wire::kGossipAlpn) return node_.joining(peer);
-    return alpn == wire::kMeshAlpn ? node_.pinging(peer) : nullptr;
+    if (alpn == wire::kGossipAlpn) return node_.tracer().joining(peer);
+    return alpn == wire::kMeshAlpn && config_.mesh ? node_.pings()->asking(peer) : nullptr;
 }
 
 std::optional<base::Duration> Stack::Impl::rtt_of(const base::EndpointId& peer) const {
@@ -396,21 +379,21 @@ std::optional<base::Duration> Stack::Impl::rtt_of(const base::EndpointId& peer) 
 }
 
 std::optional<base::SocketAddr> Stack::Impl::delivers_to(const base::EndpointId& peer) const {
-    const auto connection = deliveries_.session_to(peer);
+    const auto connection = services_->streams.session_to(peer);
     const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt;
     return stats ? std::optional(stats->remote) : std::nullopt;
 }
 
 void Stack::Impl::report_heard() {
     for (const auto& peer : node_.monitored())
-        if (const auto at = links_.last_heard(peer)) node_.heard(peer, *at, now_, wants_.node);
+        if (const auto at = links_.last_heard(peer)) node_.heard(peer, *at, now_);
 }
 
 // Where a silence begins, the peers hear that their connections are closed, and nothing of what the node would do about
 // that.
 void Stack::Impl::flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink) {
     pump(now);
-    if (silence_.begins(node_.twin(), now)) {
+    if (silence_.begins(node_.duplicate_key(), now)) {
         for (const quic::ConnectionRef connection : endpoint_.connections())
             endpoint_.close(connection, 0, "another node has this key, too", now);
         endpoint_.flush(now, sink);
@@ -430,7 +413,7 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     if (const auto due = node_.next_deadline(); due && *due <= now) {
         report_heard();
         run();
-        node_.on_deadline(now, wants_.node);
+        node_.on_deadline(now);
         run();
     }
     peer_paths_.on_deadline(now, wants_.paths);
@@ -438,8 +421,6 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     help_unanswered();
     links_.on_deadline(now);
     if (sessions_) sessions_->on_deadline(now, wants_.sessions);
-    byte_streams_.on_deadline(now, wants_.deliveries);
-    payload_streams_.on_deadline(now, wants_.deliveries);
     run();
     finish_leaving(now);
 }
@@ -452,8 +433,6 @@ std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
         deadline = base::earliest(deadline, dial.timeout.due());
     deadline = base::earliest(deadline, links_.next_deadline());
     if (sessions_) deadline = base::earliest(deadline, sessions_->next_deadline());
-    deadline = base::earliest(deadline, byte_streams_.next_deadline());
-    deadline = base::earliest(deadline, payload_streams_.next_deadline());
     deadline = base::earliest(deadline, leak_limits_.next_deadline());
     if (!work_.empty()) deadline = base::earliest(deadline, std::optional(now_ + node::kWorkPause));
     return base::earliest(deadline, leave_deadline());

@@ -1,6 +1,6 @@
 #pragma once
 
-// The inside of Stack: who owns what, and how the parts speak with each other: each puts what it wants into one queue,
+// The inside of Stack. Each part of the transport puts what it wants into one queue,
 // which is carried out first in, first out. Nothing calls back into what called it.
 
 #include <deque>
@@ -15,19 +15,16 @@
 #include "paths/peer_paths.hpp"
 #include "paths/port_guessing.hpp"
 #include "quic/endpoint.hpp"
-#include "stack/byte_streams.hpp"
-#include "stack/connection_spans.hpp"
-#include "stack/delivery_streams.hpp"
-#include "stack/frame_spans.hpp"
-#include "stack/gossip_links.hpp"
-#include "stack/local_streams.hpp"
-#include "stack/mesh_sessions.hpp"
-#include "stack/mesh_spans.hpp"
-#include "stack/payload_streams.hpp"
+#include "stack/duplicate_key_silence.hpp"
 #include "stack/peer_history.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
-#include "stack/twin_silence.hpp"
 #include "stack/why.hpp"
+#include "transport/connection_spans.hpp"
+#include "transport/frame_spans.hpp"
+#include "transport/gossip_links.hpp"
+#include "transport/mesh_sessions.hpp"
+#include "transport/mesh_spans.hpp"
 
 namespace grapevine::stack {
 
@@ -50,16 +47,19 @@ class Stack::Impl {
 public:
     Impl(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // An input from outside: `input(effects)` on the node, and all that follows from it.
+    // An input from outside: `input()` on the node, and all that follows from it.
     template <typename Input>
     auto drive(base::TimePoint now, Input input) {
-        ledger_.set_now(now);
         now_ = now;
-        if constexpr (std::is_void_v<decltype(input(wants_.node))>) {
-            input(wants_.node);
+        const auto on_node = [&] {
+            const node::Kernel::Input whole(node_, now);
+            return input();
+        };
+        if constexpr (std::is_void_v<decltype(input())>) {
+            on_node();
             run();
         } else {
-            auto result = input(wants_.node);
+            auto result = on_node();
             run();
             return result;
         }
@@ -77,21 +77,21 @@ public:
     void note_in_hand(base::TimePoint now);
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     [[nodiscard]] std::vector<NeighborRow> neighbors(base::TimePoint now) const;
-    [[nodiscard]] std::vector<Figure> figures() const;
+    [[nodiscard]] std::vector<NamedCounter> named_counters() const;
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
     // stack_why.cpp
     [[nodiscard]] Why why(std::string_view name, base::TimePoint now) const;
     [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
     void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     // stack_seeds.cpp
-    [[nodiscard]] std::vector<SeedRow> rows_of(const std::vector<paths::SeedStanding>& seeds,
+    [[nodiscard]] std::vector<SeedRow> rows_of(const std::vector<paths::SeedProgress>& seeds,
                                                base::TimePoint now) const;
     // stack_paths.cpp
     void on_probes(const quic::ReceivedDatagram& datagram, base::TimePoint now);
     void note_seen(const base::EndpointId& by, const base::SocketAddr& address,
                    paths::Vantage vantage = paths::Vantage::node_port);
     void send_probes(const std::function<void(const quic::Transmit&)>& sink);
-    [[nodiscard]] std::vector<base::SocketAddr> ways_to(const base::EndpointId& peer) const;
+    [[nodiscard]] std::vector<base::SocketAddr> paths_to(const base::EndpointId& peer) const;
     // stack_discovery.cpp
     [[nodiscard]] bool is_seen_by_peer() const;
     void ask_relay();
@@ -104,14 +104,28 @@ public:
     void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
 
+    // What is still to be done, and what is wanted since the last step.
+    using Work = base::EffectQueue<std::monostate, transport::LinkEffects, transport::SessionEffects,
+                                   paths::PathEffects, paths::GuessEffects, node::Effects>;
+    Work work_;
+    struct Wants {
+        node::Effects& node;
+        transport::LinkEffects& links;
+        transport::SessionEffects& sessions;
+        paths::PathEffects& paths;
+        paths::GuessEffects& guesses;
+    };
+    Wants wants_{work_.wanted<node::Effects>(), work_.wanted<transport::LinkEffects>(),
+                 work_.wanted<transport::SessionEffects>(), work_.wanted<paths::PathEffects>(),
+                 work_.wanted<paths::GuessEffects>()};
     Config config_;
     telemetry::Ledger& ledger_;
     base::Rng& rng_;
     delivery::Incarnation incarnation_;
     quic::Endpoint endpoint_;
     node::Node node_;
-    ConnectionSpans connection_spans_;
-    MeshSpans mesh_spans_;
+    transport::ConnectionSpans connection_spans_;
+    transport::MeshSpans mesh_spans_;
     base::TimePoint now_;  // Of the current input, for candidates().
     paths::PeerPaths peer_paths_;
     struct Discovery {
@@ -129,21 +143,19 @@ public:
         bool was_helped = false;
     };
     std::map<base::EndpointId, Dial> unanswered_;
-    GossipLinks links_;
-    std::optional<MeshSessions> sessions_;
-    DeliveryStreams deliveries_;
-    ByteStreams byte_streams_;
-    LocalStreams local_streams_;
-    PayloadStreams payload_streams_;
-    std::set<ByteStreamRef> own_streams_;  // Of the node itself, open.
+    transport::GossipLinks links_;
+    std::optional<transport::MeshSessions> sessions_;
+    std::optional<transport::StreamTable> streams_;
+    services::DeliverySpans delivery_spans_;
+    std::unique_ptr<Services> services_;
+    std::vector<std::unique_ptr<transport::StreamService>> added_;
     PeerHistory peer_history_;
-    FailingNames failing_;
     std::map<quic::ConnectionRef, telemetry::Life> app_;
     std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
     std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
     std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.
     telemetry::LeakLimits leak_limits_;
-    TwinSilence silence_;
+    DuplicateKeySilence silence_;
     std::deque<Event> events_;
     std::vector<base::SocketAddr> addrs_;
     std::vector<base::SocketAddr> local_addrs_;
@@ -152,27 +164,11 @@ public:
     std::optional<base::TimePoint> emptied_at_;  // While leaving: when no delivery was in hand any more.
     std::optional<base::TimePoint> goodbye_at_;
     bool left_ = false;
-    // What is still to be done, and what is wanted since the last step.
-    using Work = base::EffectQueue<std::monostate, LinkEffects, SessionEffects, DeliveryEffects, paths::PathEffects,
-                                   paths::GuessEffects, node::Effects>;
-    Work work_;
-    struct Wants {
-        node::Effects& node;
-        LinkEffects& links;
-        SessionEffects& sessions;
-        DeliveryEffects& deliveries;
-        paths::PathEffects& paths;
-        paths::GuessEffects& guesses;
-    };
-    Wants wants_{work_.wanted<node::Effects>(),      work_.wanted<LinkEffects>(),
-                 work_.wanted<SessionEffects>(),     work_.wanted<DeliveryEffects>(),
-                 work_.wanted<paths::PathEffects>(), work_.wanted<paths::GuessEffects>()};
 
 private:
     void carry_out(node::Effects& effects);
-    void carry_out(LinkEffects& effects);
-    void carry_out(SessionEffects& effects);
-    void carry_out(DeliveryEffects& effects);
+    void carry_out(transport::LinkEffects& effects);
+    void carry_out(transport::SessionEffects& effects);
     void carry_out(paths::PathEffects& effects);
     void carry_out(paths::GuessEffects& effects);
     void follow_paths(const quic::Connected& event);
@@ -188,43 +184,22 @@ private:
     void on_probe(const paths::Route& from, base::ByteView probe);
     void on_path_changed(const paths::PathChanged& changed);
     [[nodiscard]] std::optional<base::SocketAddr> direct_address(const base::EndpointId& peer) const;
+    [[nodiscard]] bool look_again(const base::EndpointId& peer);
     void find_witness(const base::EndpointId& peer);
     void carry(const node::SuggestPaths& suggested);
-    void carry(const node::FoundAgain& found);
     void carry(const node::TellWhere& asked);
     void carry(const node::WasLocated& located);
-    void send(const delivery::SendOpenStream& open);
-    void send(delivery::SendLarge& large);
-    void say(delivery::SendOutcome& outcome);
     void report(node::Event& event);
     void probe_session(const node::ProbeSession& probe);
     void emit(Event event);
     void send(node::SendMessage& message);
-    bool refuse_stream(quic::ConnectionRef connection, quic::StreamRef stream);
-    // stack_delivery.cpp
-    void report(delivery::Finished& finished);
-    void report(delivery::Handle& handle);
-    void report(delivery::HandlerLate& late);
-    template <typename Streams>
-    bool on_stream_event(Streams& streams, quic::Event& event);
-    void begin_stream(const MeshSessions::Sender& sender, const quic::StreamData& event);
-    bool on_delivery_event(quic::Event& event);
-    void write_on();
-    // stack_watch.cpp: streams of the node itself.
-    void carry(const node::TakeStream& taken);
-    void carry(const node::StreamDecided& decided);
-    void carry(node::SayOnStream& said);
-    void on_stream(ByteStreamEvent& event);
-    [[nodiscard]] static ByteStreamRef ref_of(const node::OwnStream& stream);
-    [[nodiscard]] static node::OwnStream stream_of(const ByteStreamRef& ref);
-    void end_own_stream(const node::OwnStream& stream, std::string_view why);
     // Handles an input within a span, if there is one, and ends it.
     template <typename Input>
     void within(telemetry::OpenSpan span, Input input) {
         if (!span.context().is_valid()) return input();
-        node_.within(&span);
+        node_.tracer().within(&span);
         input();
-        node_.within(nullptr);
+        node_.tracer().within(nullptr);
         config_.recorder->end(std::move(span));
     }
     // What a dial was made for, as long as that is open.
@@ -247,7 +222,7 @@ private:
     // stack_why.cpp
     void identify(Why& why, base::TimePoint now) const;
     void tell_of(Why& why, const base::EndpointId& id, base::TimePoint now) const;
-    void tell_of_ways(Why& why, const base::EndpointId& id, base::TimePoint now) const;
+    void tell_of_paths(Why& why, const base::EndpointId& id, base::TimePoint now) const;
     [[nodiscard]] Obstacle obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const;
     [[nodiscard]] Obstacle obstacle_to_dials(const Why& why, base::TimePoint now) const;
     [[nodiscard]] bool knows_relay() const;

@@ -44,7 +44,7 @@ void allow_mesh(telemetry::Allowances& out, std::uint64_t members, const Watched
     out.set(Kind::tombstone, bounds.tombstones_max * (1 + watched.meshes));
     out.set(Kind::suspicion, bounds.suspicions_max * (1 + watched.meshes), kSuspicionAge);
     out.set(Kind::remembered_peer, 2 * paths::RememberedConfig{}.peers_max);  // Members, and gateways.
-    out.set(Kind::sync_session, node::kSyncsMax, kMeshTurnsMax + kLate);
+    out.set(Kind::sync_session, node::kSyncsMax, transport::kMeshTurnsMax + kLate);
 }
 
 }  // namespace
@@ -56,8 +56,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
     const std::uint64_t asked = discovery_.connection ? 1 : 0;  // A relay, for our address.
     const std::uint64_t owned = links + sessions + app_.size() + asked;
     const base::Duration handshake = config_.quic.handshake_timeout + kLate;
-    std::uint64_t streams =
-        links_.streams() + exchanges + deliveries_.streams() + byte_streams_.streams() + payload_streams_.streams();
+    std::uint64_t streams = links_.streams() + exchanges + (streams_ ? streams_->size() : 0);
     streams += kStreamsEnding * alive(ledger_, Kind::connection);
     for (const auto& [ref, life] : app_)
         if (const auto stats = endpoint_.stats(ref)) streams += stats->streams_open;
@@ -74,12 +73,15 @@ telemetry::Allowances Stack::Impl::allowances() const {
     out.set(Kind::gossip_link, links_.links_to([this](const base::EndpointId& peer) { return node_.wants(peer); }) +
                                    links_.retiring() + kUninvitedMax);
     // Not by members: visitors of other meshes have sessions too, and so have members that were just taken for dead.
-    if (sessions_) out.set(Kind::mesh_session, 2 * sessions_->peers_in_touch(now_ - kMeshIdle - kLate) + kUninvitedMax);
+    if (sessions_)
+        out.set(Kind::mesh_session, 2 * sessions_->peers_in_touch(now_ - transport::kMeshIdle - kLate) + kUninvitedMax);
     out.set(Kind::app_connection, app_.size());
-    out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, kMeshTurnsMax + kLate);
-    out.set(Kind::byte_stream, byte_streams_.streams() + local_streams_.live() + payload_streams_.streams());
+    out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, transport::kMeshTurnsMax + kLate);
+    out.set(Kind::byte_stream, services_ ? services_->streams.own_streams() : 0);
     allow_gossip(out, alive(ledger_, Kind::gossip_topic));
-    if (config_.mesh) allow_mesh(out, node_.directory_size(), {node_.watches(), node_.watched_size()});
+    if (config_.mesh)
+        allow_mesh(out, node_.directory_size(),
+                   {services_->watch.watches().size(), services_->watch.watches().entries()});
     return out;
 }
 

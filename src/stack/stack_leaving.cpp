@@ -11,14 +11,14 @@ namespace grapevine::stack {
 void Stack::Impl::leave(base::TimePoint now) {
     if (leaving_since_) return;
     leaving_since_ = now;
-    drive(now, [&](node::Effects& out) { node_.leave_delivery(now, out); });
+    drive(now, [&] { node_.drain(now); });
     note_in_hand(now);
     if (emptied_at_) say_goodbye(now);
 }
 
 // The last outcome needs a while to arrive.
 void Stack::Impl::note_in_hand(base::TimePoint now) {
-    if (leaving_since_ && !emptied_at_ && node_.deliveries_in_hand() == 0) emptied_at_ = now;
+    if (leaving_since_ && !emptied_at_ && !node_.is_busy()) emptied_at_ = now;
 }
 
 std::optional<base::TimePoint> Stack::Impl::goodbye_deadline() const {
@@ -29,13 +29,8 @@ std::optional<base::TimePoint> Stack::Impl::goodbye_deadline() const {
 
 void Stack::Impl::say_goodbye(base::TimePoint now) {
     goodbye_at_ = now;
-    byte_streams_.leave(wants_.deliveries);
-    local_streams_.leave(wants_.deliveries);
-    run();
-    drive(now, [&](node::Effects& out) {
-        node_.end_delivery(now, out);
-        node_.leave(now, out);
-    });
+    drive(now, [&] { node_.leave(now); });
+    delivery_spans_.end_all("the node left");
 }
 
 std::optional<base::TimePoint> Stack::Impl::leave_deadline() const {

@@ -1,5 +1,5 @@
-// The ways to connected peers (paths/peer_paths.hpp): their probes travel beside QUIC's packets, and what is decided of
-// them steers QUIC's connections.
+// The paths to connected peers (paths/peer_paths.hpp): their probes travel beside QUIC's packets, and what is decided
+// of them steers QUIC's connections.
 
 #include <algorithm>
 #include <iterator>
@@ -29,7 +29,7 @@ void Stack::Impl::follow_paths(const quic::Connected& event) {
     const auto keys = wire::probe_keys(*secret, dialled ? wire::ProbeSide::dialled : wire::ProbeSide::accepted);
     peer_paths_.on_connected(event.connection.value, event.peer, keys, {stats->local, event.remote}, now_,
                              wants_.paths);
-    const auto kept = paths::is_relayed(event.remote) ? guessing_.kept_way(event.peer) : std::nullopt;
+    const auto kept = paths::is_relayed(event.remote) ? guessing_.kept_path(event.peer) : std::nullopt;
     if (kept) peer_paths_.suggest(event.peer, *kept, now_, wants_.paths);
 }
 
@@ -75,7 +75,7 @@ void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
     guessing_.on_outer_ip(node_.observed().outer_ip());
     guessing_.on_punch(seek.peer, now_);
     const bool offers_fresh = seek.is_repeated && endpoint_.id() < seek.peer;
-    node_.seek_paths(seek.peer, now_, wants_.node, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
+    node_.seek_paths(seek.peer, now_, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
 }
 
 // As this node's router will show it, if it keeps the number. What is known of its mapping says nothing here: a Linux
@@ -99,7 +99,7 @@ void Stack::Impl::on_fresh_port(const base::EndpointId& peer, const base::Socket
     } else if (const auto fresh = open_fresh_port(peer)) {
         route.local.port = fresh->port;
         peer_paths_.open_first_router(route, now_, wants_.paths);
-        node_.seek_paths(peer, now_, wants_.node, fresh);
+        node_.seek_paths(peer, now_, fresh);
     }
 }
 
@@ -107,7 +107,7 @@ void Stack::Impl::note_seen(const base::EndpointId& by, const base::SocketAddr& 
     const paths::ObservedAddresses& observed = node_.observed();
     const auto before = observed.to_announce();
     const auto mapping = observed.mapping();
-    node_.observe(by, address, now_, wants_.node, vantage);
+    node_.observe(by, address, now_, vantage);
     guessing_.on_outer_ip(observed.outer_ip());
     if (observed.mapping() != mapping) guessing_.on_mapping(observed.mapping(), now_, wants_.guesses);
     if (observed.to_announce() == before) return;
@@ -136,7 +136,7 @@ void Stack::Impl::carry_out(paths::GuessEffects& effects) {
                        [&](paths::SendProbe& e) { send_probe(std::move(e)); },
                        [&](paths::AskPeer& e) { peer_paths_.ask_active(e.peer, now_, wants_.paths); },
                        [&](paths::FindWitness& e) { find_witness(e.peer); },
-                       [&](paths::OfferGuessing& e) { node_.seek_paths(e.peer, now_, wants_.node); },
+                       [&](paths::OfferGuessing& e) { node_.seek_paths(e.peer, now_); },
                        [&](paths::SidePortClosed& e) { peer_paths_.on_port_closed(e.peer, e.port); },
                    },
                    effect);
@@ -145,8 +145,18 @@ void Stack::Impl::carry_out(paths::GuessEffects& effects) {
 void Stack::Impl::find_witness(const base::EndpointId& peer) {
     const paths::NatMapping own = node_.observed().mapping();
     if (own == paths::NatMapping::counted || direct_address(peer)) return;
-    if (own == paths::NatMapping::unknown) node_.locate(endpoint_.id(), now_, wants_.node);
-    node_.locate(peer, now_, wants_.node);
+    if (own == paths::NatMapping::unknown) node_.locate(endpoint_.id(), now_);
+    node_.locate(peer, now_);
+    const std::string* mesh = services_ && !node_.is_member(peer) ? services_->admission.mesh_of(peer) : nullptr;
+    if (mesh == nullptr) return;
+    const node::Kernel::Input input(node_, now_);
+    const std::string name = *mesh + '.' + std::string(node::kGatewayType);
+    services_->lookup.find(name, services::Lookups::Traced::no, [this, peer](const fabric::Outcome& outcome) {
+        std::vector<base::EndpointId> gateways;
+        for (const fabric::Candidate& gateway : outcome.candidates)
+            gateways.push_back(gateway.id);
+        node_.locate_through(gateways, peer, node_.now());
+    });
 }
 
 // Where the peer is; absent: it is not connected, or through a relay.
@@ -200,15 +210,15 @@ base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const 
 void Stack::Impl::help_unanswered() {
     for (auto it = unanswered_.begin(); it != unanswered_.end();) {
         auto& [peer, dial] = *it;
-        if (!dial.timeout.expires(node_.at(now_))) {
+        if (!dial.timeout.expires(node_.health().at(now_))) {
             ++it;
             continue;
         }
         const bool is_dialled = endpoint_.is_dialling(peer);
         const bool is_member = node_.is_member(peer);
         if (is_dialled && !std::exchange(dial.was_helped, true)) try_harder(peer);
-        if (is_dialled && is_member) node_.introduce_to(peer, now_, wants_.node);
-        if (is_dialled && !is_member && node_.look_again(peer, now_, wants_.node)) {
+        if (is_dialled && is_member) node_.introduce_to(peer, now_);
+        if (is_dialled && !is_member && look_again(peer)) {
             dial = {{now_, dial.wait}, 2 * dial.wait, true};
             ++it;
         } else {
@@ -224,13 +234,13 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
     std::vector<base::SocketAddr> known = node_.candidates(peer, now_);
     const bool has_relay = std::ranges::any_of(known, paths::is_relayed);
     std::erase_if(known, [&](const auto& addr) {
-        return paths::is_relayed(addr) || addr.is_loopback() || trust_in(peer, addr) == quic::Trust::hearsay;
+        return paths::is_relayed(addr) || addr.is_loopback() || trust_in(peer, addr) == quic::Trust::unverified;
     });
     known.resize(std::min(known.size(), kKnocksMax));
     for (const base::SocketAddr& addr : known)
         peer_paths_.knock(addr, now_, wants_.paths);
     if (!node_.is_member(peer))
-        for (const fabric::CacheRow& row : node_.cache(now_))
+        for (const fabric::CacheRow& row : services_ ? services_->lookup.cache(now_) : std::vector<fabric::CacheRow>{})
             if (row.id == peer) peer_history_.found_elsewhere(peer, row.member);
     std::vector<wire::RelayUrl> relays;
     for (const wire::TransportAddr& own : node_.announced())
@@ -243,9 +253,14 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
     if (!more.empty()) endpoint_.add_candidates(peer, more, now_);
 }
 
-void Stack::Impl::carry(const node::FoundAgain& found) {
-    if (endpoint_.is_dialling(found.peer))
-        endpoint_.add_candidates(found.peer, node_.candidates(found.peer, now_), now_);
+// A node of another mesh does not answer where gateways said that it is. False: they were not asked again.
+bool Stack::Impl::look_again(const base::EndpointId& peer) {
+    if (!services_) return false;
+    const node::Kernel::Input input(node_, now_);
+    return services_->lookup.find_again(peer, [this, peer](const fabric::Outcome&) {
+        if (endpoint_.is_dialling(peer))
+            endpoint_.add_candidates(peer, node_.candidates(peer, node_.now()), node_.now());
+    });
 }
 
 // A member that reaches this node in time needs no dial from here, and would end up with two connections.
@@ -255,12 +270,12 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     const bool is_near = peer_paths_.active(waiting.who) || endpoint_.is_dialling(waiting.who);
     if (is_near || !node_.is_member(waiting.who)) return;
     peer_history_.dials_in_vain(waiting.who, now_);
-    if (!lets_in) node_.seek_paths(waiting.who, now_, wants_.node);
+    if (!lets_in) node_.seek_paths(waiting.who, now_);
 }
 
 // Where to dial a peer: by the way that is in use, if it is connected. It may be the only one, and nobody else may know
 // it.
-std::vector<base::SocketAddr> Stack::Impl::ways_to(const base::EndpointId& peer) const {
+std::vector<base::SocketAddr> Stack::Impl::paths_to(const base::EndpointId& peer) const {
     std::vector<base::SocketAddr> all = node_.candidates(peer, now_);
     const auto used = peer_paths_.active(peer);
     if (used && std::find(all.begin(), all.end(), *used) == all.end()) all.insert(all.begin(), *used);
@@ -274,7 +289,7 @@ quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::Sock
         return node_.address_book().vouches(source, peer, address, now_);
     };
     if (paths::is_relayed(address) || by(observed) || by(ticket) || by(remembered)) return quic::Trust::given;
-    return by(peer_data) && !by(directory) && !by(found) ? quic::Trust::hearsay : quic::Trust::claimed;
+    return by(peer_data) && !by(directory) && !by(found) ? quic::Trust::unverified : quic::Trust::claimed;
 }
 
 void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
@@ -309,13 +324,13 @@ void Stack::Impl::send_probes(const std::function<void(const quic::Transmit&)>& 
 }
 
 void Stack::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) { impl_->node_.set_relays(std::move(relays), now, out); });
+    impl_->drive(now, [&] { impl_->node_.set_relays(std::move(relays), now); });
 }
 
 void Stack::on_relay_up(base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) {
+    impl_->drive(now, [&] {
         impl_->endpoint_.dial_again(now);
-        impl_->node_.on_new_address(now, out);
+        impl_->node_.on_new_address(now);
     });
 }
 

@@ -41,9 +41,9 @@ std::string_view name(SeedState state) {
     return kNames.at(static_cast<std::size_t>(state));
 }
 
-std::vector<SeedRow> Stack::Impl::rows_of(const std::vector<paths::SeedStanding>& seeds, base::TimePoint now) const {
+std::vector<SeedRow> Stack::Impl::rows_of(const std::vector<paths::SeedProgress>& seeds, base::TimePoint now) const {
     std::vector<SeedRow> rows;
-    for (const paths::SeedStanding& standing : seeds) {
+    for (const paths::SeedProgress& standing : seeds) {
         SeedRow row;
         row.id = standing.addr.id;
         row.addrs = node_.candidates(row.id, now);
@@ -59,23 +59,23 @@ std::vector<SeedRow> Stack::Impl::rows_of(const std::vector<paths::SeedStanding>
 }
 
 std::vector<SeedRow> Stack::missed_fabric_seeds(base::TimePoint now) const {
-    return impl_->rows_of(impl_->node_.missed_fabric_seeds(), now);
+    return services() != nullptr ? impl_->rows_of(services()->lookup.missed_seeds(), now) : std::vector<SeedRow>{};
 }
 
 void Stack::try_found(const wire::EndpointAddr& peer, base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) { impl_->node_.try_found(peer, now, out); });
+    impl_->drive(now, [&] { impl_->node_.try_found(peer, now); });
 }
 
 bool Stack::end_attempt(const base::EndpointId& peer, base::TimePoint now) {
     const auto connection = impl_->links_.current(peer);
     const auto stats = connection ? impl_->endpoint_.stats(*connection) : std::nullopt;
     if (stats && stats->handshake_complete) return true;
-    impl_->drive(now, [&](auto& out) { impl_->node_.give_up_found(peer, now, out); });
+    impl_->drive(now, [&] { impl_->node_.give_up_found(peer, now); });
     return false;
 }
 
 void Stack::set_seed(const wire::EndpointAddr& seed, base::TimePoint now) {
-    impl_->drive(now, [&](auto& out) { impl_->node_.set_seed(seed, now, out); });
+    impl_->drive(now, [&] { impl_->node_.set_seed(seed, now); });
 }
 
 }  // namespace grapevine::stack

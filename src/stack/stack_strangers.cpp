@@ -25,43 +25,44 @@ base::SocketAddr Stack::Impl::source_of(const base::SocketAddr& remote) const {
 // The owners of the connections that are closed hear of that as of any other end.
 void Stack::Impl::limit_held_bytes() {
     const std::uint64_t moved = endpoint_.counters().bytes_received + endpoint_.counters().stream_bytes_written +
-                                links_.counters().bytes_sent + deliveries_.counters().bytes_sent +
+                                links_.counters().bytes_sent +
+                                (services_ ? services_->streams.small().counters().bytes_sent : 0) +
                                 (sessions_ ? sessions_->counters().bytes_sent : 0);
     if (moved - moved_when_counted_ < kCountHeldEvery) return;
     moved_when_counted_ = moved;
-    HeldBytes held;
+    transport::HeldBytes held;
     links_.count_held(held);
     if (sessions_) sessions_->count_held(held);
-    deliveries_.count_held(held);
-    byte_streams_.count_held(held);
-    payload_streams_.count_held(held);
+    if (streams_) streams_->count_held(held);
     base::Holdings<quic::ConnectionRef> holdings;
     for (const auto& [connection, bytes] : held) {
         const auto stats = bytes == 0 ? std::nullopt : endpoint_.stats(connection);
         if (!stats) continue;  // It may be closed already.
-        holdings.add(connection, source_of(stats->remote), bytes - byte_streams_.unacknowledged_answers(connection));
+        const std::size_t of_application =
+            services_ ? services_->streams.named().unacknowledged_answers(connection) : 0;
+        holdings.add(connection, source_of(stats->remote), bytes - of_application);
     }
-    while (holdings.bytes() > base::strangers::kHeldBytesMax + node_.reply_bytes()) {
+    while (holdings.bytes() > base::strangers::kHeldBytesMax + (services_ ? services_->delivery.reply_bytes() : 0)) {
         const quic::ConnectionRef connection = holdings.take_next_to_go();
         ++dropped_unread_;
         endpoint_.fine(connection, now_);
-        endpoint_.close(connection, kCloseViolation, "too much is unread", now_);
+        endpoint_.close(connection, transport::kCloseViolation, "too much is unread", now_);
     }
 }
 
 void Stack::Impl::refuse_protocol(const quic::Connected& event) {
-    node_.on_denied(event.peer,
-                    event.peer.short_hex() + " connects to '" + base::printable(event.alpn) + "' and is not admitted",
-                    now_, wants_.node);
-    endpoint_.close(event.connection, kCloseRefused, admission::kDenialText, now_);
+    services_->admission.on_denied(
+        event.peer, event.peer.short_hex() + " connects to '" + base::printable(event.alpn) + "' and is not admitted",
+        now_);
+    endpoint_.close(event.connection, transport::kCloseRefused, admission::kDenialText, now_);
 }
 
 void Stack::Impl::close_unadmitted(const std::optional<base::EndpointId>& peer) {
     for (const auto& [connection, life] : app_) {
         const auto stats = endpoint_.stats(connection);
         if (stats && stats->origin == quic::Origin::incoming && (!peer || *peer == stats->peer) &&
-            !node_.admits_to_protocol(stats->peer, stats->alpn))
-            endpoint_.close(connection, kCloseRefused, admission::kDenialText, now_);
+            !services_->admission.admits_to_protocol(stats->peer, stats->alpn))
+            endpoint_.close(connection, transport::kCloseRefused, admission::kDenialText, now_);
     }
 }
 

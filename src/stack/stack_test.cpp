@@ -27,7 +27,7 @@ void add_mesh(TestCluster& cluster, const std::string& mesh, std::size_t count) 
 }
 
 std::uint64_t figure(const Stack& stack, std::string_view name) {
-    for (const auto& f : stack.figures())
+    for (const auto& f : stack.named_counters())
         if (f.name == name) return f.value;
     ADD_FAILURE() << "no figure " << name;
     return 0;

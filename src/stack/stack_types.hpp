@@ -15,38 +15,59 @@
 #include "delivery/publication_types.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
+#include "services/admission/admission_events.hpp"
+#include "services/delivery/delivery_events.hpp"
+#include "services/lookup/lookup_events.hpp"
+#include "services/publications/publications_events.hpp"
+#include "services/watch/watch_types.hpp"
 #include "telemetry/leak_limits.hpp"
 #include "telemetry/recorder.hpp"
+#include "transport/topic_pacing.hpp"
 #include "wire/addr.hpp"
 #include "wire/digest.hpp"
 
 namespace grapevine::stack {
 
-using node::AdmissionEvent;
-using node::AdmissionNews;
-using node::AuthoritiesChanged;
 using node::DirectoryChanged;
 using node::DirectoryRow;
 using node::EntryChange;
-using node::Figure;
 using node::KnownPeers;
 using node::MeshConfig;
 using node::MeshNeighborChanged;
+using node::NamedCounter;
 using node::NeighborChange;
 using node::PingDone;
 using node::RequestId;
-using node::RevocationsLearned;
 using node::SeedRetry;
 using node::SuspicionChanged;
 using node::SuspicionStep;
-using node::TicketReplaced;
 using node::TopicNeighborChanged;
 using node::TopicReceived;
-using node::WatchedChanged;
-using node::WatchLied;
-using node::WatchSource;
-using node::WatchSourceChanged;
-// More of something lives, or lives longer, than the law of its kind in the ledger allows; and it does no more.
+using services::AdmissionEvent;
+using services::AdmissionNews;
+using services::AuthoritiesChanged;
+using services::ByteStreamEvent;
+using services::ByteStreamRef;
+using services::DeliveryReport;
+using services::FabricReport;
+using services::PublicationReport;
+using services::RevocationsLearned;
+using services::StreamBytes;
+using services::StreamEnding;
+using services::StreamOver;
+using services::StreamRoom;
+using services::StreamSide;
+using services::TicketReplaced;
+using services::WatchedChanged;
+using services::WatchLied;
+using services::WatchReport;
+using services::WatchSource;
+using services::WatchSourceChanged;
+using transport::TopicFlow;
+using transport::TopicPeerBehind;
+using transport::TopicPeerMissed;
+using transport::TopicRoom;
+// More of something lives, or lives longer, than the invariant of its kind in the ledger allows; and it does no more.
 using telemetry::LimitExceeded;
 using telemetry::LimitKept;
 
@@ -61,60 +82,6 @@ struct Left {};  // The graceful leave is over: everything that could be said wa
 
 // Connections and streams of the application's own ALPNs, as the QUIC endpoint reports them.
 using AppEvent = quic::Event;
-
-// What delivery has to say to the application.
-using DeliveryReport = std::variant<delivery::Finished, delivery::RoomAgain, delivery::Handle, delivery::HandlerLate>;
-
-// What the fabric has to say: the end of a question, meshes that come and go, gateways that lie.
-using FabricReport = std::variant<fabric::Done, fabric::MeshAppeared, fabric::MeshGone, fabric::Lied>;
-
-// Content that others published for the whole mesh, or that was missed; and that this node may publish again.
-using PublicationReport = std::variant<delivery::Published, delivery::Missed, delivery::PublishRoom>;
-
-// How the application's topics flow (topic_pacing.hpp). Room: a topic whose broadcast was refused as `exhausted` takes
-// messages again. Behind: a neighbour takes so little that the others no longer wait for it. Missed: it takes
-// everything again, or is gone, and has lost so many messages.
-struct TopicRoom {
-    base::TopicId topic;
-};
-struct TopicPeerBehind {
-    base::TopicId topic;
-    base::EndpointId peer;
-};
-struct TopicPeerMissed {
-    base::TopicId topic;
-    base::EndpointId peer;
-    std::uint64_t messages = 0;
-};
-using TopicFlow = std::variant<TopicRoom, TopicPeerBehind, TopicPeerMissed>;
-
-// What is heard of meshes that are watched through a gateway.
-using WatchReport = std::variant<WatchedChanged, WatchSourceChanged, WatchLied>;
-
-// A stream of bytes that was opened by name: by us, where it has the number of the message that asked for it, or by
-// somebody else, where it has that of the handle.
-enum class StreamSide : std::uint8_t { ours, theirs };
-struct ByteStreamRef {
-    StreamSide side = StreamSide::ours;
-    std::uint64_t value = 0;
-    friend auto operator<=>(const ByteStreamRef&, const ByteStreamRef&) = default;
-};
-struct StreamBytes {  // Counts against the peer's window until it is consumed.
-    ByteStreamRef stream;
-    base::Bytes data;
-    bool fin = false;  // The peer has finished; `data` may be empty.
-};
-struct StreamRoom {  // After write() took less than it was given.
-    ByteStreamRef stream;
-};
-// reset: by the peer; reset_here: by us. lost: its session ended, or whoever opened it gave up before it was taken.
-enum class StreamEnding : std::uint8_t { finished, reset, reset_here, lost, leaving };
-struct StreamOver {  // Exactly once for each stream that was open.
-    ByteStreamRef stream;
-    StreamEnding ending = StreamEnding::finished;
-    std::uint32_t code = 0;  // Of a reset.
-};
-using ByteStreamEvent = std::variant<StreamBytes, StreamRoom, StreamOver>;
 
 using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
                            MeshNeighborChanged, TopicReceived, AdmissionNews, RevocationsLearned, TicketReplaced,

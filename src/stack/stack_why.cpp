@@ -74,8 +74,8 @@ bool is_predicted(const paths::PathRow& path, const Why& why) {
     const auto is_known = [&](const WhyAddress& address) {
         return address.path && address.path->remote == path.remote;
     };
-    const bool is_hearsay = !path.is_active && !path.answered_at && !paths::is_relayed(path.remote);
-    if (!is_hearsay || std::any_of(why.addresses.begin(), why.addresses.end(), is_known)) return false;
+    const bool is_unverified = !path.is_active && !path.answered_at && !paths::is_relayed(path.remote);
+    if (!is_unverified || std::any_of(why.addresses.begin(), why.addresses.end(), is_known)) return false;
     constexpr int kAboveMax = paths::kPredictedPorts * paths::kCountedStepMax;
     return std::any_of(why.paths.begin(), why.paths.end(), [&](const WhyPath& other) {
         const base::SocketAddr& below = other.row.remote;
@@ -100,7 +100,7 @@ void Stack::Impl::identify(Why& why, base::TimePoint now) const {
         why.id = *member;
         return;
     }
-    const auto cached = node_.cache(now);
+    const auto cached = services_ ? services_->lookup.cache(now) : std::vector<fabric::CacheRow>{};
     why.cache = row_called(cached, why.asked);
     const bool is_start = is_start_of_id(why.asked);
     for (const DirectoryRow& row : node_.directory(now))
@@ -156,10 +156,10 @@ void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint 
         }
         why.connections.push_back(std::move(row));
     }
-    tell_of_ways(why, id, now);
+    tell_of_paths(why, id, now);
 }
 
-void Stack::Impl::tell_of_ways(Why& why, const base::EndpointId& id, base::TimePoint now) const {
+void Stack::Impl::tell_of_paths(Why& why, const base::EndpointId& id, base::TimePoint now) const {
     for (const paths::PathRow& path : peer_paths_.rows(id))
         why.paths.push_back({path, node_.relay_addrs().text(path.remote)});
     why.guess = guessing_.row(id);

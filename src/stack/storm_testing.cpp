@@ -8,6 +8,7 @@
 
 #include "base/encoding.hpp"
 #include "stack/cluster_testing.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -62,11 +63,11 @@ private:
     }
     bool directories_equal() { return cluster_.converged({0, 1, 2, 3, 4}) && cluster_.converged({5, 6, 7, 8, 9}); }
     bool whole() {
-        return directories_equal() && !cluster_.stack(0).node().meshes(cluster_.now()).empty() &&
-               !cluster_.stack(5).node().meshes(cluster_.now()).empty();
+        return directories_equal() && !cluster_.stack(0).services()->lookup.meshes(cluster_.now()).empty() &&
+               !cluster_.stack(5).services()->lookup.meshes(cluster_.now()).empty();
     }
     void serve(std::size_t index) {
-        (void)cluster_.stack(index).serve("", delivery::Service{}, cluster_.now());
+        (void)cluster_.stack(index).services()->delivery.serve("", delivery::Service{}, cluster_.now());
         cluster_.settle(index);
     }
 
@@ -93,7 +94,7 @@ private:
         if (idempotent) submission.options.repetition = delivery::Repetition::idempotent;
         if (!idempotent && rng_.chance(0.3)) submission.options.ordering = delivery::Ordering::lane;
         submission.options.deadline = rng_.between(500ms, 10s);
-        const auto id = cluster_.stack(sender).submit(std::move(submission), cluster_.now());
+        const auto id = cluster_.stack(sender).services()->delivery.submit(std::move(submission), cluster_.now());
         expect(id.has_value(), "a message was refused: " + text);
         cluster_.settle(sender);
         if (!id) return;
@@ -135,8 +136,9 @@ private:
         ++tally_.handled;
         if (rng_.chance(0.02)) return;  // A handler that hangs.
         const bool fails = rng_.chance(0.02);
-        cluster_.stack(index).answer(
-            handle.handle, {fails ? delivery::Verdict::failed : delivery::Verdict::done, handle.payload, {}, {}},
+        cluster_.stack(index).services()->delivery.answer(
+            handle.handle,
+            {fails ? delivery::Disposition::failed : delivery::Disposition::done, handle.payload, {}, {}},
             cluster_.now());
         if (!fails) done_.insert(text);
         cluster_.settle(index);

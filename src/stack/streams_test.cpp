@@ -10,19 +10,20 @@
 #include <gtest/gtest.h>
 
 #include "quic/quic_types.hpp"
-#include "stack/byte_streams.hpp"
+#include "services/delivery/byte_streams.hpp"
+#include "services/delivery/local_streams.hpp"
 #include "stack/cluster_testing.hpp"
-#include "stack/local_streams.hpp"
-#include "stack/mesh_sessions.hpp"
+#include "stack/services.hpp"
 #include "stack/stack.hpp"
+#include "transport/mesh_sessions.hpp"
 
 namespace grapevine::stack {
 namespace {
 
 using namespace std::chrono_literals;
+using delivery::Disposition;
 using delivery::Ending;
 using delivery::MessageKind;
-using delivery::Verdict;
 using node::Last;
 
 base::Bytes pattern(std::size_t size) {
@@ -54,7 +55,8 @@ protected:
         for (int i = 0; i < 2; ++i)
             cluster_.add("mesh1", "broker", {0});
         for (std::size_t i = 0; i < cluster_.size(); ++i)
-            ASSERT_EQ(cluster_.stack(i).serve("", delivery::Service{}, cluster_.now()), base::Admitted::yes);
+            ASSERT_EQ(cluster_.stack(i).services()->delivery.serve("", delivery::Service{}, cluster_.now()),
+                      base::Admitted::yes);
         apps_.resize(cluster_.size());
         ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, 2}); }, 1s));
     }
@@ -65,7 +67,7 @@ protected:
                                      base::Duration deadline = 5s, std::size_t from = 0) {
         delivery::Submission wanted{{to}, kind, {}, {}, {}};
         wanted.options.deadline = deadline;
-        const auto id = cluster_.stack(from).submit(std::move(wanted), cluster_.now());
+        const auto id = cluster_.stack(from).services()->delivery.submit(std::move(wanted), cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(from);
         return id ? id->sequence : delivery::MessageSequence{};
@@ -90,9 +92,10 @@ protected:
         App& app = apps_[index];
         if (handle.kind == MessageKind::stream && app.taking == App::Taking::silent) return;
         const bool takes = handle.kind != MessageKind::stream || app.taking == App::Taking::takes;
-        cluster_.stack(index).answer(handle.handle, {takes ? Verdict::done : Verdict::refused, {}, {}, {}},
-                                     cluster_.now());
-        if (handle.kind == MessageKind::stream && takes) app.taken.push_back(ByteStreams::ref_of(handle.handle));
+        cluster_.stack(index).services()->delivery.answer(
+            handle.handle, {takes ? Disposition::done : Disposition::refused, {}, {}, {}}, cluster_.now());
+        if (handle.kind == MessageKind::stream && takes)
+            app.taken.push_back(services::ByteStreams::ref_of(handle.handle));
     }
 
     void read(std::size_t index, const StreamBytes& bytes) {
@@ -101,7 +104,7 @@ protected:
         all.insert(all.end(), bytes.data.begin(), bytes.data.end());
         app.finished[bytes.stream] = app.finished[bytes.stream] || bytes.fin;
         if (app.reading == App::Reading::never) return;
-        cluster_.stack(index).consume(bytes.stream, bytes.data.size(), cluster_.now());
+        cluster_.stack(index).services()->streams.consume(bytes.stream, bytes.data.size(), cluster_.now());
         if (app.reading != App::Reading::echoes) return;
         auto& owed = app.owed[bytes.stream];
         owed.insert(owed.end(), bytes.data.begin(), bytes.data.end());
@@ -112,7 +115,7 @@ protected:
     void push(std::size_t index, const ByteStreamRef& stream) {
         auto& owed = apps_[index].owed[stream];
         const auto last = apps_[index].finished[stream] ? Last::yes : Last::no;
-        const auto taken = cluster_.stack(index).write(stream, owed, last, cluster_.now());
+        const auto taken = cluster_.stack(index).services()->streams.write(stream, owed, last, cluster_.now());
         if (taken) owed.erase(owed.begin(), owed.begin() + static_cast<std::ptrdiff_t>(*taken));
     }
 
@@ -150,7 +153,7 @@ protected:
         EXPECT_TRUE(run_until([&] { return apps_[from].ends.contains(message); }));
         EXPECT_EQ(apps_[from].ends[message].ending, Ending::acknowledged);
         EXPECT_EQ(apps_[to].taken.size(), before + 1);
-        return ByteStreams::ref_of(message);
+        return services::ByteStreams::ref_of(message);
     }
 
     // Writes until nothing more is taken for a while; how much that was.
@@ -158,7 +161,7 @@ protected:
         const base::Bytes piece(64 * 1024, 'x');
         std::size_t all = 0;
         for (int quiet = 0; quiet < 20;) {
-            const auto taken = cluster_.stack(index).write(stream, piece, Last::no, cluster_.now());
+            const auto taken = cluster_.stack(index).services()->streams.write(stream, piece, Last::no, cluster_.now());
             EXPECT_TRUE(taken);
             quiet = taken && *taken > 0 ? 0 : quiet + 1;
             all += taken.value_or(0);
@@ -169,7 +172,7 @@ protected:
     }
 
     std::uint64_t figure(std::size_t index, std::string_view wanted) {
-        for (const auto& f : cluster_.stack(index).figures())
+        for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == wanted) return f.value;
         ADD_FAILURE() << "no figure " << wanted;
         return 0;
@@ -222,22 +225,24 @@ TEST_F(Streams, OfANodeToItselfAreTheSame) {
     const auto message = submit(name(0));
     ASSERT_TRUE(run_until([&] { return apps_[0].ends.contains(message); }));
     ASSERT_EQ(apps_[0].ends[message].ending, Ending::acknowledged);
-    const ByteStreamRef ours = ByteStreams::ref_of(message);
+    const ByteStreamRef ours = services::ByteStreams::ref_of(message);
     const ByteStreamRef theirs = apps_[0].taken.at(0);
     apps_[0].reading = App::Reading::reads;
     const base::Bytes sent = pattern(1'000'000);
-    const auto first = cluster_.stack(0).write(ours, sent, Last::yes, cluster_.now());
+    const auto first = cluster_.stack(0).services()->streams.write(ours, sent, Last::yes, cluster_.now());
     ASSERT_TRUE(first);
-    EXPECT_EQ(*first, kLocalWindow);
+    EXPECT_EQ(*first, services::kLocalWindow);
     std::size_t at = *first;
     ASSERT_TRUE(run_until([&] {
-        const auto taken = cluster_.stack(0).write(ours, base::ByteView(sent).subspan(at), Last::yes, cluster_.now());
+        const auto taken = cluster_.stack(0).services()->streams.write(ours, base::ByteView(sent).subspan(at),
+                                                                       Last::yes, cluster_.now());
         at += taken.value_or(0);
         return apps_[0].finished[theirs];
     }));
     EXPECT_EQ(apps_[0].received[theirs], sent);
-    EXPECT_FALSE(cluster_.stack(0).write(ours, sent, Last::no, cluster_.now())) << "it was finished";
-    ASSERT_TRUE(cluster_.stack(0).write(theirs, {}, Last::yes, cluster_.now()));
+    EXPECT_FALSE(cluster_.stack(0).services()->streams.write(ours, sent, Last::no, cluster_.now()))
+        << "it was finished";
+    ASSERT_TRUE(cluster_.stack(0).services()->streams.write(theirs, {}, Last::yes, cluster_.now()));
     cluster_.settle(0);
     hear_all();
     EXPECT_EQ(apps_[0].over.size(), 2U);
@@ -249,12 +254,12 @@ TEST_F(Streams, OfANodeToItselfAreResetAtBothEnds) {
     const auto message = submit(name(0));
     ASSERT_TRUE(run_until([&] { return apps_[0].ends.contains(message); }));
     const ByteStreamRef theirs = apps_[0].taken.at(0);
-    cluster_.stack(0).reset(theirs, 9, cluster_.now());
+    cluster_.stack(0).services()->streams.reset(theirs, 9, cluster_.now());
     cluster_.settle(0);
     hear_all();
     EXPECT_EQ(apps_[0].over[theirs].ending, StreamEnding::reset_here);
-    EXPECT_EQ(apps_[0].over[ByteStreams::ref_of(message)].ending, StreamEnding::reset);
-    EXPECT_EQ(apps_[0].over[ByteStreams::ref_of(message)].code, 9U);
+    EXPECT_EQ(apps_[0].over[services::ByteStreams::ref_of(message)].ending, StreamEnding::reset);
+    EXPECT_EQ(apps_[0].over[services::ByteStreams::ref_of(message)].code, 9U);
     expect_nothing_left();
 }
 
@@ -262,7 +267,7 @@ TEST_F(Streams, ThatNobodyTakesSayWhy) {
     apps_[1].taking = apps_[2].taking = App::Taking::refuses;
     const auto refused = submit("mesh1.broker");
     const auto nobody = submit("mesh1.registry");
-    cluster_.stack(2).stop_serving("", cluster_.now());
+    cluster_.stack(2).services()->delivery.stop_serving("", cluster_.now());
     const auto unserved = submit(name(2));
     ASSERT_TRUE(run_until([&] { return apps_[0].ends.size() == 3; }));
     EXPECT_EQ(apps_[0].ends[refused].ending, Ending::refused);
@@ -285,7 +290,7 @@ TEST_F(Streams, ThatAreNotAnsweredEndAtTheirDeadline) {
 TEST_F(Streams, ThatAreGivenUpLeaveTheWindowToOthers) {
     apps_[1].taking = App::Taking::silent;
     for (int round = 0; round < 4; ++round) {
-        for (std::size_t i = 0; i < kByteStreamsOfPeer; ++i)
+        for (std::size_t i = 0; i < services::kByteStreamsOfPeer; ++i)
             submit(name(1), MessageKind::stream, 20ms);
         run_for(1s);
     }
@@ -304,7 +309,7 @@ TEST_F(Streams, ThatOneRefusesBelongToWhoTakesThem) {
         const auto message = submit("mesh1.broker", MessageKind::stream, 5s, from);
         ASSERT_TRUE(run_until([&] { return apps_[from].ends.contains(message); }));
         ASSERT_EQ(apps_[from].ends[message].ending, Ending::acknowledged);
-        const ByteStreamRef stream = ByteStreams::ref_of(message);
+        const ByteStreamRef stream = services::ByteStreams::ref_of(message);
         apps_[from].owed[stream] = base::to_bytes("hello");
         apps_[from].finished[stream] = true;
         push(from, stream);
@@ -319,14 +324,14 @@ TEST_F(Streams, ThatOneRefusesBelongToWhoTakesThem) {
 TEST_F(Streams, KeepTheirSessionForAsLongAsTheyAreOpen) {
     apps_[1].reading = App::Reading::echoes;
     const ByteStreamRef stream = open();
-    run_for(3 * kMeshIdle);
+    run_for(3 * transport::kMeshIdle);
     apps_[0].owed[stream] = base::to_bytes("still here");
     push(0, stream);
     cluster_.settle(0);
     EXPECT_TRUE(run_until([&] { return base::to_text(apps_[0].received[stream]) == "still here"; }, 1s));
-    cluster_.stack(0).reset(stream, 0, cluster_.now());
+    cluster_.stack(0).services()->streams.reset(stream, 0, cluster_.now());
     cluster_.settle(0);
-    run_for(2 * kMeshIdle);
+    run_for(2 * transport::kMeshIdle);
     EXPECT_EQ(alive(0, telemetry::Kind::mesh_session), 0U);
     EXPECT_EQ(alive(1, telemetry::Kind::mesh_session), 0U);
 }
@@ -342,7 +347,7 @@ TEST_F(Streams, WaitForAReaderAndGoOnWithIt) {
     EXPECT_LE(apps_[1].received[theirs].size(), limits.stream_window_bytes);
     apps_[1].reading = App::Reading::reads;
     const int rooms = apps_[0].rooms;
-    cluster_.stack(1).consume(theirs, apps_[1].received[theirs].size(), cluster_.now());
+    cluster_.stack(1).services()->streams.consume(theirs, apps_[1].received[theirs].size(), cluster_.now());
     cluster_.settle(1);
     EXPECT_TRUE(run_until([&] { return apps_[1].received[theirs].size() == taken; }));
     EXPECT_GT(apps_[0].rooms, rooms);
@@ -351,7 +356,7 @@ TEST_F(Streams, WaitForAReaderAndGoOnWithIt) {
 TEST_F(Streams, ThatNobodyReadsLeaveMessagesTheirWay) {
     apps_[1].reading = App::Reading::never;
     std::vector<ByteStreamRef> streams;
-    for (std::size_t i = 0; i < kByteStreamsOfPeer; ++i)
+    for (std::size_t i = 0; i < services::kByteStreamsOfPeer; ++i)
         streams.push_back(open());
     for (const auto& stream : streams)
         fill(0, stream);
@@ -364,16 +369,16 @@ TEST_F(Streams, ThatNobodyReadsLeaveMessagesTheirWay) {
 
 TEST_F(Streams, BeyondTheirBoundAreBusyUntilOneEnds) {
     std::vector<ByteStreamRef> streams;
-    for (std::size_t i = 0; i < kByteStreamsOfPeer; ++i)
+    for (std::size_t i = 0; i < services::kByteStreamsOfPeer; ++i)
         streams.push_back(open());
     const auto busy = submit(name(1), MessageKind::stream, 1s);
     ASSERT_TRUE(run_until([&] { return apps_[0].ends.contains(busy); }));
     EXPECT_EQ(apps_[0].ends[busy].ending, Ending::peer_busy);
     EXPECT_GT(figure(1, "streams.busy_peer"), 0U);
-    cluster_.stack(0).reset(streams[3], 1, cluster_.now());
+    cluster_.stack(0).services()->streams.reset(streams[3], 1, cluster_.now());
     cluster_.settle(0);
     open();
-    EXPECT_EQ(figure(1, "streams.live"), kByteStreamsOfPeer);
+    EXPECT_EQ(figure(1, "streams.live"), services::kByteStreamsOfPeer);
 }
 
 TEST_F(Streams, AreResetByEitherSideWithACode) {
@@ -383,14 +388,16 @@ TEST_F(Streams, AreResetByEitherSideWithACode) {
         const ByteStreamRef here = by == 0 ? ours : theirs;
         const ByteStreamRef there = by == 0 ? theirs : ours;
         const std::size_t other = 1 - by;
-        ASSERT_TRUE(cluster_.stack(by).write(here, base::to_bytes("lost or not"), Last::no, cluster_.now()));
-        cluster_.stack(by).reset(here, 7 + static_cast<std::uint32_t>(by), cluster_.now());
+        ASSERT_TRUE(cluster_.stack(by).services()->streams.write(here, base::to_bytes("lost or not"), Last::no,
+                                                                 cluster_.now()));
+        cluster_.stack(by).services()->streams.reset(here, 7 + static_cast<std::uint32_t>(by), cluster_.now());
         cluster_.settle(by);
         ASSERT_TRUE(run_until([&] { return apps_[other].over.contains(there); }));
         EXPECT_EQ(apps_[other].over[there].ending, StreamEnding::reset);
         EXPECT_EQ(apps_[other].over[there].code, 7 + by);
         EXPECT_EQ(apps_[by].over[here].ending, StreamEnding::reset_here);
-        EXPECT_FALSE(cluster_.stack(other).write(there, base::to_bytes("x"), Last::no, cluster_.now()));
+        EXPECT_FALSE(
+            cluster_.stack(other).services()->streams.write(there, base::to_bytes("x"), Last::no, cluster_.now()));
     }
     run_for(1s);
     expect_nothing_left();
@@ -420,7 +427,7 @@ TEST_F(Streams, OfWhoLeavesEndSayingSo) {
     ASSERT_TRUE(run_until([&] { return apps_[0].over.contains(ours) && apps_[1].over.size() == 3; }));
     EXPECT_EQ(apps_[0].over[ours].ending, StreamEnding::leaving);
     EXPECT_EQ(apps_[1].over[theirs].ending, StreamEnding::leaving);
-    EXPECT_EQ(apps_[1].over[ByteStreams::ref_of(itself)].ending, StreamEnding::leaving);
+    EXPECT_EQ(apps_[1].over[services::ByteStreams::ref_of(itself)].ending, StreamEnding::leaving);
 }
 
 // The answer comes when the one who asked has given up: the stream never was.
@@ -432,14 +439,14 @@ TEST_F(Streams, TakenTooLateAreLost) {
     for (const auto& event : std::exchange(cluster_.member(1).events, {}))
         if (const auto* asked = report_in<delivery::Handle>(event)) handle = asked->handle;
     ASSERT_TRUE(handle);
-    cluster_.stack(0).cancel(message, cluster_.now());
+    cluster_.stack(0).services()->delivery.cancel(message, cluster_.now());
     cluster_.settle(0);
     run_for(50ms);
-    EXPECT_EQ(cluster_.stack(1).answer(*handle, {}, cluster_.now()), delivery::Answered::taken);
+    EXPECT_EQ(cluster_.stack(1).services()->delivery.answer(*handle, {}, cluster_.now()), delivery::Answered::taken);
     cluster_.settle(1);
     hear_all();
-    ASSERT_TRUE(apps_[1].over.contains(ByteStreams::ref_of(*handle)));
-    EXPECT_EQ(apps_[1].over[ByteStreams::ref_of(*handle)].ending, StreamEnding::lost);
+    ASSERT_TRUE(apps_[1].over.contains(services::ByteStreams::ref_of(*handle)));
+    EXPECT_EQ(apps_[1].over[services::ByteStreams::ref_of(*handle)].ending, StreamEnding::lost);
     run_for(1s);
     expect_nothing_left();
 }

@@ -9,7 +9,7 @@
 #include "base/blake3.hpp"
 #include "quic/endpoint.hpp"
 #include "stack/cluster_testing.hpp"
-#include "stack/topic_pacing.hpp"
+#include "transport/topic_pacing.hpp"
 #include "wire/gossip.hpp"
 
 namespace grapevine::stack {
@@ -107,7 +107,7 @@ TEST_F(TopicFlowTest, ADeadPeerStallsNobody) {
     cluster_.silence(2);
     const auto began = cluster_.now();
     ASSERT_TRUE(send_all(30s));
-    EXPECT_LT(cluster_.now() - began, 2 * kStallMax);
+    EXPECT_LT(cluster_.now() - began, 2 * transport::kStallMax);
     EXPECT_TRUE(cluster_.run_until([&] { return received(1) == lines_; }, 10s)) << received(1);
 }
 
@@ -204,11 +204,12 @@ TEST_F(UnreadTopic, TheAuthorWaitsForAWhileAndIsToldWhatWasMissed) {
     const auto is_full = [&] {
         if (broadcast()) return false;
         rooms_ = 0;
-        return !run_until([&] { return rooms_ > 0; }, 2 * kBurstTime);
+        return !run_until([&] { return rooms_ > 0; }, 2 * transport::kBurstTime);
     };
     ASSERT_TRUE(run_until(is_full, 20s));
     EXPECT_EQ(behind_, 0U);
-    ASSERT_TRUE(run_until([&] { return behind_ == 1 && rooms_ > 0; }, 2 * kStallMax)) << "others wait for ever";
+    ASSERT_TRUE(run_until([&] { return behind_ == 1 && rooms_ > 0; }, 2 * transport::kStallMax))
+        << "others wait for ever";
     EXPECT_FALSE(missed_);
     std::size_t more = 0;
     ASSERT_TRUE(run_until([&] { return (more += broadcast() ? 1 : 0) >= 3000; }, 20s));

@@ -6,17 +6,18 @@
 
 #include <gtest/gtest.h>
 
-#include "node/mesh_watches.hpp"
-#include "node/watch_server.hpp"
+#include "services/watch/mesh_watches.hpp"
+#include "services/watch/watch_server.hpp"
 #include "stack/admission_testing.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
 
 using namespace std::chrono_literals;
 using namespace testing;
-using node::WatchedChange;
-using node::WatchState;
+using services::WatchedChange;
+using services::WatchState;
 
 std::set<base::EndpointId> ids_of(const std::vector<DirectoryRow>& rows) {
     std::set<base::EndpointId> ids;
@@ -30,16 +31,16 @@ public:
     using ClosedCluster::ClosedCluster;
 
     void watch(std::size_t index, std::string_view mesh) {
-        EXPECT_TRUE(stack(index).watch(mesh, now()));
+        EXPECT_TRUE(stack(index).services()->watch.watch(mesh, now()));
         settle(index);
     }
     // What the watcher knows is what the gateway that tells it knows.
     bool equal(std::size_t watcher, std::string_view mesh, std::size_t member) {
-        return up(watcher, mesh) &&
-               ids_of(stack(watcher).node().watched(mesh, now())) == ids_of(stack(member).node().directory(now()));
+        return up(watcher, mesh) && ids_of(stack(watcher).services()->watch.watched(mesh, now())) ==
+                                        ids_of(stack(member).node().directory(now()));
     }
     WatchSource source(std::size_t watcher, std::string_view mesh) {
-        for (auto& source : stack(watcher).node().watch_sources())
+        for (auto& source : stack(watcher).services()->watch.sources())
             if (source.mesh == mesh) return source;
         return {};
     }
@@ -56,7 +57,7 @@ public:
                 found.push_back(*e);
         return found;
     }
-    bool laws_kept(std::size_t index) {
+    bool invariants_kept(std::size_t index) {
         const auto& events = member(index).events;
         return std::none_of(events.begin(), events.end(),
                             [](const Event& e) { return std::holds_alternative<LimitExceeded>(e); });
@@ -77,7 +78,8 @@ protected:
         for (int i = 0; i < 4; ++i)
             cluster_.add("mesh2", "broker", {2});
         ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1}) && cluster_.converged(mesh2_); }, 5s));
-        ASSERT_TRUE(cluster_.run_until([&] { return !cluster_.stack(0).node().known_meshes().empty(); }, 5s));
+        ASSERT_TRUE(
+            cluster_.run_until([&] { return !cluster_.stack(0).services()->watch.known_meshes().empty(); }, 5s));
     }
     void watch() {
         cluster_.watch(kConsole, "mesh2");
@@ -96,14 +98,14 @@ TEST_F(MeshWatch, WhatTheGatewayKnowsIsKnownAndStaysSo) {
     cluster_.run_for(120s);
     EXPECT_TRUE(cluster_.equal(kConsole, "mesh2", 4));
     EXPECT_EQ(cluster_.changes(kConsole, WatchedChange::joined).size(), 6U) << "nothing came and went";
-    for (const auto& row : cluster_.stack(kConsole).node().watched("mesh2", cluster_.now())) {
+    for (const auto& row : cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now())) {
         EXPECT_LT(row.age, 12s) << row.name;
         EXPECT_EQ(row.known_via, "watch");
         EXPECT_EQ(row.name, cluster_.stack(cluster_.index_of(row.id)).node().own_name());
     }
     EXPECT_EQ(cluster_.stack(kConsole).node().directory(cluster_.now()).size(), 2U)
         << "the own directory is the own mesh's";
-    EXPECT_TRUE(cluster_.laws_kept(kConsole) && cluster_.laws_kept(gateway()));
+    EXPECT_TRUE(cluster_.invariants_kept(kConsole) && cluster_.invariants_kept(gateway()));
     RecordProperty("bytes", static_cast<int>(cluster_.figure(kConsole, "watch.bytes")));
 }
 
@@ -129,7 +131,7 @@ TEST_F(MeshWatch, WhenItsGatewayDiesAnotherOneTells) {
     cluster_.silence(first);
     ASSERT_TRUE(cluster_.run_until([&] { return gateway() != first && cluster_.up(kConsole, "mesh2"); }, 20s));
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.equal(kConsole, "mesh2", 4); }, 20s));
-    EXPECT_EQ(cluster_.stack(kConsole).node().watched("mesh2", cluster_.now()).size(), 5U);
+    EXPECT_EQ(cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now()).size(), 5U);
     EXPECT_EQ(cluster_.changes(kConsole, WatchedChange::died).size() +
                   cluster_.changes(kConsole, WatchedChange::unlisted).size(),
               1U)
@@ -151,10 +153,10 @@ TEST_F(MeshWatch, WithoutAnyGatewayItIsDownAndUpAgainWithTheNext) {
     cluster_.silence(2);
     cluster_.silence(3);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.source(kConsole, "mesh2").state == WatchState::down; }, 40s));
-    const auto rows = cluster_.stack(kConsole).node().watched("mesh2", cluster_.now());
+    const auto rows = cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now());
     EXPECT_EQ(rows.size(), 6U) << "kept as it was";
     cluster_.run_for(60s);
-    for (const auto& row : cluster_.stack(kConsole).node().watched("mesh2", cluster_.now()))
+    for (const auto& row : cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now()))
         EXPECT_GT(row.age, 60s) << "and as old as it is";
     cluster_.restart(2, {4});
     cluster_.restart(3, {4});
@@ -172,16 +174,19 @@ TEST_F(MeshWatch, UnderLossItIsTheSame) {
 }
 
 TEST_F(MeshWatch, WhoIsNoGatewayLearnsTheMeshesOfTheFabric) {
-    EXPECT_TRUE(cluster_.stack(kConsole).node().known_meshes().empty());
-    ASSERT_TRUE(cluster_.stack(kConsole).watch_meshes(cluster_.now()));
+    EXPECT_TRUE(cluster_.stack(kConsole).services()->watch.known_meshes().empty());
+    ASSERT_TRUE(cluster_.stack(kConsole).services()->watch.watch_meshes(cluster_.now()));
     cluster_.settle(kConsole);
-    ASSERT_TRUE(cluster_.run_until([&] { return !cluster_.stack(kConsole).node().known_meshes().empty(); }, 3s));
-    EXPECT_EQ(cluster_.stack(kConsole).node().known_meshes(), (std::vector<std::string>{"mesh2"}));
+    ASSERT_TRUE(
+        cluster_.run_until([&] { return !cluster_.stack(kConsole).services()->watch.known_meshes().empty(); }, 3s));
+    EXPECT_EQ(cluster_.stack(kConsole).services()->watch.known_meshes(), (std::vector<std::string>{"mesh2"}));
     const std::size_t third = cluster_.add(
         "mesh3", "gateway", {}, [&](Config& config) { config.mesh->fabric_seeds = {cluster_.stack(0).addr()}; });
     cluster_.add("mesh3", "broker", {third});
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.stack(0).node().known_meshes().size() == 2; }, 20s));
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.stack(kConsole).node().known_meshes().size() == 2; }, 1s));
+    ASSERT_TRUE(
+        cluster_.run_until([&] { return cluster_.stack(0).services()->watch.known_meshes().size() == 2; }, 20s));
+    ASSERT_TRUE(
+        cluster_.run_until([&] { return cluster_.stack(kConsole).services()->watch.known_meshes().size() == 2; }, 1s));
 }
 
 TEST_F(MeshWatch, TheNewerWatchOfAPeerCountsAndNamesThatAreNotServed) {
@@ -189,7 +194,8 @@ TEST_F(MeshWatch, TheNewerWatchOfAPeerCountsAndNamesThatAreNotServed) {
     const auto refused = [&](std::size_t at, const std::string& name) {
         auto& member = cluster_.member(kConsole);
         member.events.clear();
-        const auto id = member.stack->submit({{name}, delivery::MessageKind::stream, {}, {}, {}}, cluster_.now());
+        const auto id = member.stack->services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {}, {}},
+                                                                  cluster_.now());
         EXPECT_TRUE(id);
         cluster_.settle(kConsole);
         const delivery::Finished* end = nullptr;
@@ -228,11 +234,12 @@ TEST_F(MeshWatch, AWatcherThatDoesNotReadIsDropped) {
     mesh2_.push_back(third);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, slow}) && cluster_.converged(mesh2_); }, 5s));
     auto& member = cluster_.member(slow);
-    member.stack->ask("mesh2.gateway", cluster_.now() + 5s, cluster_.now());
+    member.stack->services()->lookup.ask("mesh2.gateway", cluster_.now() + 5s, cluster_.now());
     cluster_.settle(slow);
     cluster_.run_for(1s);
     const std::string name = wire::watch_target({cluster_.stack(third).id(), wire::WatchSubject::directory});
-    ASSERT_TRUE(member.stack->submit({{name}, delivery::MessageKind::stream, {}, {}, {}}, cluster_.now()));
+    ASSERT_TRUE(
+        member.stack->services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {}, {}}, cluster_.now()));
     cluster_.settle(slow);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(third, "watchers.live") == 1; }, 3s));
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(third, "watchers.slow") == 1; }, 300s));
@@ -241,7 +248,7 @@ TEST_F(MeshWatch, AWatcherThatDoesNotReadIsDropped) {
     const auto over = [&] {
         return std::any_of(member.events.begin(), member.events.end(), [](const Event& event) {
             const auto* e = report_in<StreamOver, ByteStreamEvent>(event);
-            return e != nullptr && e->ending == StreamEnding::reset && e->code == node::kWatchSlow;
+            return e != nullptr && e->ending == StreamEnding::reset && e->code == services::kWatchSlow;
         });
     };
     EXPECT_TRUE(cluster_.run_until(over, 2s)) << "and told why";
@@ -249,7 +256,7 @@ TEST_F(MeshWatch, AWatcherThatDoesNotReadIsDropped) {
 
 TEST_F(MeshWatch, AtMostEightWatchAGateway) {
     std::vector<std::size_t> watchers;
-    for (std::size_t i = 0; i < node::kWatchersMax + 1; ++i)
+    for (std::size_t i = 0; i < services::kWatchersMax + 1; ++i)
         watchers.push_back(cluster_.add("mesh1", "console", {0}));
     cluster_.silence(3);
     cluster_.run_for(15s);
@@ -258,22 +265,22 @@ TEST_F(MeshWatch, AtMostEightWatchAGateway) {
     const auto count_up = [&] {
         return std::count_if(watchers.begin(), watchers.end(), [&](std::size_t i) { return cluster_.up(i, "mesh2"); });
     };
-    ASSERT_TRUE(cluster_.run_until([&] { return count_up() == node::kWatchersMax; }, 20s));
+    ASSERT_TRUE(cluster_.run_until([&] { return count_up() == services::kWatchersMax; }, 20s));
     cluster_.run_for(30s);
-    EXPECT_EQ(count_up(), node::kWatchersMax);
+    EXPECT_EQ(count_up(), services::kWatchersMax);
     EXPECT_GT(cluster_.figure(2, "watchers.refused.full"), 0U);
     cluster_.unsilence(3);
-    ASSERT_TRUE(cluster_.run_until([&] { return count_up() == node::kWatchersMax + 1; }, 120s))
+    ASSERT_TRUE(cluster_.run_until([&] { return count_up() == services::kWatchersMax + 1; }, 120s))
         << "another one has room";
 }
 
 TEST_F(MeshWatch, UnwatchingEndsIt) {
     watch();
     const std::size_t at = gateway();
-    cluster_.stack(kConsole).unwatch("mesh2", cluster_.now());
+    cluster_.stack(kConsole).services()->watch.unwatch("mesh2", cluster_.now());
     cluster_.settle(kConsole);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(at, "watchers.live") == 0; }, 2s));
-    EXPECT_TRUE(cluster_.stack(kConsole).node().watched("mesh2", cluster_.now()).empty());
+    EXPECT_TRUE(cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now()).empty());
     EXPECT_EQ(cluster_.figure(kConsole, "watch.entries"), 0U);
 }
 
@@ -303,7 +310,7 @@ protected:
         ASSERT_TRUE(cluster_.run_until(
             [&] {
                 return cluster_.converged({0, 1, 2}) && cluster_.converged({3, 4}) &&
-                       !cluster_.stack(0).node().known_meshes().empty();
+                       !cluster_.stack(0).services()->watch.known_meshes().empty();
             },
             10s));
     }
@@ -313,14 +320,14 @@ protected:
 TEST_F(ClosedWatch, AVisitorWithATicketWatches) {
     cluster_.watch(1, "mesh2");
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.equal(1, "mesh2", 3); }, 10s));
-    EXPECT_EQ(cluster_.stack(1).node().watched("mesh2", cluster_.now()).size(), 2U);
+    EXPECT_EQ(cluster_.stack(1).services()->watch.watched("mesh2", cluster_.now()).size(), 2U);
 }
 
 TEST_F(ClosedWatch, AnOutsiderLearnsNoName) {
     cluster_.watch(2, "mesh2");
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.source(2, "mesh2").state == WatchState::down; }, 20s));
     cluster_.run_for(60s);
-    EXPECT_TRUE(cluster_.stack(2).node().watched("mesh2", cluster_.now()).empty());
+    EXPECT_TRUE(cluster_.stack(2).services()->watch.watched("mesh2", cluster_.now()).empty());
     EXPECT_EQ(cluster_.figure(2, "watch.bytes"), 0U);
     EXPECT_GT(cluster_.figure(3, "admission.denied.no_ticket"), 0U);
     EXPECT_EQ(cluster_.figure(3, "watchers.taken"), 0U);
@@ -332,7 +339,7 @@ TEST_F(ClosedWatch, ARevokedVisitorIsToldNoMore) {
     const base::Bytes list =
         wire::sign_revocations(authority(), {wire::kAdmissionVersion, "mesh2", 1, {{100, kWallStartS + 86'400}}})
             .envelope;
-    cluster_.stack(3).take_revocations(list, cluster_.now());
+    cluster_.stack(3).services()->admission.take_revocations(list, cluster_.now());
     cluster_.settle(3);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(3, "watchers.live") == 0; }, 2s));
     const auto before = cluster_.figure(1, "watch.bytes");

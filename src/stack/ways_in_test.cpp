@@ -6,6 +6,7 @@
 #include "base/encoding.hpp"
 #include "stack/admission_testing.hpp"
 #include "stack/relay_plan.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -74,7 +75,7 @@ TEST_F(WaysIn, AStrangerGetsOnlyWhatIsOpenByName) {
     EXPECT_FALSE(cluster_.knows(kHost, cluster_.stack(kStranger).id()));
     const base::EndpointId stranger = cluster_.stack(kStranger).id();
     EXPECT_FALSE(uses_relay(stranger, {}));
-    EXPECT_FALSE(uses_relay(stranger, cluster_.stack(kMember).node().admission().ticket));
+    EXPECT_FALSE(uses_relay(stranger, cluster_.stack(kMember).services()->admission.view().ticket));
     EXPECT_FALSE(
         uses_relay(stranger, testing::signed_by(testing::foreign_authority(), testing::ticket_for(stranger, 7))));
     EXPECT_TRUE(uses_relay(stranger, testing::signed_by(testing::authority(), testing::ticket_for(stranger, 7))));
@@ -87,10 +88,10 @@ TEST_F(WaysIn, AMemberGetsEverythingUntilItIsRevoked) {
     EXPECT_EQ(uses_topic(kMember, kClosedTopic), std::pair(true, true));
     EXPECT_TRUE(uses_protocol(kMember, "private"));
     const base::EndpointId member = cluster_.stack(kMember).id();
-    const base::Bytes ticket = cluster_.stack(kMember).node().admission().ticket;
+    const base::Bytes ticket = cluster_.stack(kMember).services()->admission.view().ticket;
     EXPECT_TRUE(uses_relay(member, ticket));
-    cluster_.stack(kHost).take_revocations(testing::list_of(1, {{member.bytes[0], testing::kWallStartS + 86'400}}),
-                                           cluster_.now());
+    cluster_.stack(kHost).services()->admission.take_revocations(
+        testing::list_of(1, {{member.bytes[0], testing::kWallStartS + 86'400}}), cluster_.now());
     pass(kHost);
     EXPECT_FALSE(cluster_.stack(kMember).connection_stats(connection_));
     EXPECT_EQ(uses_topic(kMember, kClosedTopic), std::pair(false, false));

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "stack/cluster_testing.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -81,7 +82,7 @@ TEST_F(WhyTest, OfANameItTellsWhyMessagesFailed) {
     const auto send = [&](const std::string& name) {
         delivery::Options options;
         options.deadline = 2s;
-        ASSERT_TRUE(cluster_.stack(0).submit(
+        ASSERT_TRUE(cluster_.stack(0).services()->delivery.submit(
             delivery::Submission{{name}, delivery::MessageKind::send, base::to_bytes("x"), options, {}},
             cluster_.now()));
         cluster_.settle(0);

@@ -67,6 +67,6 @@ inline constexpr SpanSpec kResolveAnswered{"mesh.resolve.answer", Target::fabric
 inline constexpr SpanSpec kPublish{"mesh.publish", Target::delivery, Level::info, SpanKind::producer};
 inline constexpr SpanSpec kPublishFetch{"mesh.publish.fetch", Target::delivery, Level::info, SpanKind::consumer};
 
-inline constexpr SpanSpec kLimitExceeded{"mesh.ledger.law_broken", Target::ledger, Level::error};
+inline constexpr SpanSpec kLimitExceeded{"mesh.ledger.invariant_broken", Target::ledger, Level::error};
 
 }  // namespace grapevine::telemetry::spans

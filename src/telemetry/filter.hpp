@@ -36,7 +36,7 @@ enum class Target : std::uint8_t {
     quic,       // The transport.
     io,         // Sockets, files, the event loop.
     control,    // The control socket.
-    ledger,     // Broken laws.
+    ledger,     // Broken invariants.
     telemetry,  // The exporter itself.
     app,        // Whoever uses the library.
     count_,

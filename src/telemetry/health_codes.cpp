@@ -16,7 +16,7 @@ std::string_view name(HealthCode code) {
         case HealthCode::cannot_send: return "cannot_send";
         case HealthCode::fabric_cut_off: return "fabric_cut_off";
         case HealthCode::duplicate_key: return "duplicate_key";
-        case HealthCode::law_broken: return "law_broken";
+        case HealthCode::invariant_broken: return "invariant_broken";
         case HealthCode::peer_behind: return "peer_behind";
         case HealthCode::network_file: return "network_file";
         case HealthCode::admission_file: return "admission_file";

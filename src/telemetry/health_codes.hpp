@@ -26,7 +26,7 @@ enum class HealthCode : std::uint8_t {
     cannot_send,          // The kernel refuses all datagrams.
     fabric_cut_off,       // A gateway reaches no other mesh.
     duplicate_key,        // Another running node has this node's key.
-    law_broken,           // Subject: the kind of the ledger.
+    invariant_broken,     // Subject: the kind of the ledger.
     peer_behind,          // Subject: the neighbour's id, '/', and the topic's.
     network_file,         // The node cannot write down its ports and the peers that it knows.
     admission_file,       // The node cannot write down a ticket, a list or an authority that it was told.

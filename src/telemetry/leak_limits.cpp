@@ -32,7 +32,7 @@ std::string describe(const LimitExceeded& broken) {
             " allowed";
     if (broken.allowed.age_max)
         text += "; the oldest " + seconds_text(broken.oldest) + ", at most " + seconds_text(*broken.allowed.age_max);
-    return text + " (" + std::string(law(broken.kind)) + ")";
+    return text + " (" + std::string(invariant(broken.kind)) + ")";
 }
 
 void record(Recorder& recorder, const LimitExceeded& broken) {
@@ -40,7 +40,7 @@ void record(Recorder& recorder, const LimitExceeded& broken) {
     const auto lasting = static_cast<std::uint64_t>(std::max<base::Duration::rep>(broken.lasting.count(), 0));
     OpenSpan span = recorder.begin_at(spans::kLimitExceeded, now > lasting ? now - lasting : now);
     if (!span) return;
-    span.set("kind", name(broken.kind)).set("law", law(broken.kind));
+    span.set("kind", name(broken.kind)).set("invariant", invariant(broken.kind));
     span.set("alive", static_cast<std::int64_t>(broken.alive));
     span.set("limit", static_cast<std::int64_t>(broken.allowed.alive_max));
     span.set("oldest_ms", milliseconds(broken.oldest));

@@ -2,7 +2,7 @@
 
 // Limits that reveal leaks: how many objects of each kind of the ledger may live, and for how long. The numbers come
 // from whoever owns the objects, as an Allowance for each kind, because only the owner knows what it has. The output of
-// commands calls the limit of a kind its "law".
+// commands calls the limit of a kind its "invariant".
 //
 // 1. A kind without an allowance is not judged.
 // 2. A breach is reported when it has been there for kGrace at every check: what drains lives on a little, and that is
@@ -62,7 +62,7 @@ using LimitChange = std::variant<LimitExceeded, LimitKept>;
 
 // One line for people: "stream: 40 alive, at most 12 allowed (each has an owner)".
 std::string describe(const LimitExceeded& broken);
-// The span mesh.ledger.law_broken, from when the breach was first seen to now.
+// The span mesh.ledger.invariant_broken, from when the breach was first seen to now.
 void record(Recorder& recorder, const LimitExceeded& broken);
 
 class LeakLimits {
@@ -81,7 +81,7 @@ public:
     [[nodiscard]] bool is_waiting() const { return waiting_; }
     [[nodiscard]] bool is_broken(Kind kind) const { return states_[static_cast<std::size_t>(kind)].told.has_value(); }
     [[nodiscard]] std::size_t broken() const;                          // Now.
-    [[nodiscard]] std::uint64_t broken_ever() const { return ever_; }  // Times that a law was told broken.
+    [[nodiscard]] std::uint64_t broken_ever() const { return ever_; }  // Times that an invariant was told broken.
 
 private:
     struct State {

@@ -17,7 +17,7 @@ TimePoint after(Duration since) {
     return TimePoint(since);
 }
 
-class LawsTest : public testing::Test {
+class InvariantsTest : public testing::Test {
 protected:
     // As an owner does: at each wake-up, if it is due.
     std::vector<LimitChange> look(Duration now) {
@@ -41,7 +41,7 @@ protected:
     LeakLimits leak_limits_;
 };
 
-TEST_F(LawsTest, TooManyForTooLongIsToldOnce) {
+TEST_F(InvariantsTest, TooManyForTooLongIsToldOnce) {
     allowances_.set(Kind::stream, 2);
     const auto lives = make(Kind::stream, 3);
     EXPECT_TRUE(look(100s).empty());
@@ -54,7 +54,7 @@ TEST_F(LawsTest, TooManyForTooLongIsToldOnce) {
     EXPECT_EQ(leak_limits_.broken_ever(), 1U);
 }
 
-TEST_F(LawsTest, HealingIsToldOnceAndTheLawCanBreakAgain) {
+TEST_F(InvariantsTest, HealingIsToldOnceAndTheInvariantCanBreakAgain) {
     allowances_.set(Kind::stream, 0);
     {
         const auto lives = make(Kind::stream, 1);
@@ -70,7 +70,7 @@ TEST_F(LawsTest, HealingIsToldOnceAndTheLawCanBreakAgain) {
     EXPECT_EQ(leak_limits_.broken_ever(), 2U);
 }
 
-TEST_F(LawsTest, WhatDrainsWithinTheGraceIsNoBreach) {
+TEST_F(InvariantsTest, WhatDrainsWithinTheGraceIsNoBreach) {
     allowances_.set(Kind::connection, 1);
     {
         const auto lives = make(Kind::connection, 5);
@@ -84,7 +84,7 @@ TEST_F(LawsTest, WhatDrainsWithinTheGraceIsNoBreach) {
     EXPECT_EQ(look(50s).size(), 1U);
 }
 
-TEST_F(LawsTest, OneThatLivesTooLongIsABreachAmongMany) {
+TEST_F(InvariantsTest, OneThatLivesTooLongIsABreachAmongMany) {
     allowances_.set(Kind::sync_session, 64, 30s);
     const auto old = make(Kind::sync_session, 1);
     for (Duration now = 0s; now <= 45s; now += 5s) {
@@ -98,14 +98,14 @@ TEST_F(LawsTest, OneThatLivesTooLongIsABreachAmongMany) {
               "sync_session: 4 alive, at most 64 allowed; the oldest 55 s, at most 30 s (over in a minute)");
 }
 
-TEST_F(LawsTest, WithoutAnAllowanceNothingIsJudged) {
+TEST_F(InvariantsTest, WithoutAnAllowanceNothingIsJudged) {
     const auto lives = make(Kind::thread, 1000);
     EXPECT_TRUE(look(0s).empty());
     EXPECT_TRUE(look(1h).empty());
     EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt);
 }
 
-TEST_F(LawsTest, ChecksAreRareAndWakeOnlyWhatHasSomethingToJudge) {
+TEST_F(InvariantsTest, ChecksAreRareAndWakeOnlyWhatHasSomethingToJudge) {
     allowances_.set(Kind::stream, 1, 10s);
     EXPECT_TRUE(leak_limits_.due(after(0s)));
     EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt) << "nothing before the first look";
@@ -122,10 +122,10 @@ TEST_F(LawsTest, ChecksAreRareAndWakeOnlyWhatHasSomethingToJudge) {
     EXPECT_EQ(leak_limits_.next_deadline(), after(175s));
 }
 
-// Whenever something begins to break a law, and if nothing but our own deadlines wakes us: told within a minute.
-TEST_F(LawsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
+// Whenever something begins to break an invariant, and if nothing but our own deadlines wakes us: told within a minute.
+TEST_F(InvariantsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
     for (Duration begins = 0s; begins < 60s; begins += 1s) {
-        LeakLimits laws;
+        LeakLimits invariants;
         Ledger ledger;
         Allowances allowances;
         allowances.set(Kind::stream, 1);
@@ -138,26 +138,26 @@ TEST_F(LawsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
             Census census;
             add(census, ledger);
             std::vector<LimitChange> out;
-            laws.check(census, allowances, now, out);
+            invariants.check(census, allowances, now, out);
             if (!out.empty()) told = now;
-            ASSERT_TRUE(laws.next_deadline().has_value());
-            ASSERT_GT(*laws.next_deadline(), now);
-            now = *laws.next_deadline();
+            ASSERT_TRUE(invariants.next_deadline().has_value());
+            ASSERT_GT(*invariants.next_deadline(), now);
+            now = *invariants.next_deadline();
         }
         ASSERT_TRUE(told.has_value());
         EXPECT_LT(*told - after(begins), 60s) << begins.count();
     }
 }
 
-TEST(LawWords, EveryKindHasALawOfAFewWords) {
+TEST(InvariantWords, EveryKindHasALawOfAFewWords) {
     for (std::size_t i = 0; i < kKinds; ++i) {
         const auto kind = static_cast<Kind>(i);
-        EXPECT_FALSE(law(kind).empty()) << name(kind);
-        EXPECT_LE(law(kind).size(), 26U) << name(kind);
+        EXPECT_FALSE(invariant(kind).empty()) << name(kind);
+        EXPECT_LE(invariant(kind).size(), 26U) << name(kind);
     }
 }
 
-TEST(LawSpan, TellsWhatWasBrokenSinceWhen) {
+TEST(InvariantSpan, TellsWhatWasBrokenSinceWhen) {
     struct FixedClock : Clock {
         [[nodiscard]] std::uint64_t unix_ns() const override { return 1'700'000'000'000'000'000; }
     } clock;
@@ -165,13 +165,13 @@ TEST(LawSpan, TellsWhatWasBrokenSinceWhen) {
     record(recorder, LimitExceeded{Kind::stream, 7, {2, 10s}, 31s, 21s});
     const auto spans = recorder.take_spans(9);
     ASSERT_EQ(spans.size(), 1U);
-    EXPECT_EQ(spans[0].spec->name, "mesh.ledger.law_broken");
+    EXPECT_EQ(spans[0].spec->name, "mesh.ledger.invariant_broken");
     EXPECT_EQ(spans[0].end_unix_ns - spans[0].start_unix_ns, 21'000'000'000U);
     EXPECT_EQ(spans[0].status, SpanStatus::error);
     std::set<std::string> keys;
     for (const auto& attribute : spans[0].attributes)
         keys.emplace(attribute.key);
-    EXPECT_EQ(keys, (std::set<std::string>{"kind", "law", "alive", "limit", "oldest_ms", "oldest_limit_ms"}));
+    EXPECT_EQ(keys, (std::set<std::string>{"kind", "invariant", "alive", "limit", "oldest_ms", "oldest_limit_ms"}));
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace {
 
 struct KindText {
     std::string_view name;
-    std::string_view law;
+    std::string_view invariant;
 };
 
 // In the order of Kind.
@@ -55,8 +55,8 @@ static_assert(std::size(kKindTexts) == kKinds);
 std::string_view name(Kind kind) {
     return kKindTexts[static_cast<std::size_t>(kind)].name;
 }
-std::string_view law(Kind kind) {
-    return kKindTexts[static_cast<std::size_t>(kind)].law;
+std::string_view invariant(Kind kind) {
+    return kKindTexts[static_cast<std::size_t>(kind)].invariant;
 }
 
 Life::Life(Ledger& ledger, Kind kind) : ledger_(&ledger), born_(ledger.now()), kind_(kind) {

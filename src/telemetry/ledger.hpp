@@ -61,7 +61,7 @@ inline constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::count_);
 
 std::string_view name(Kind kind);
 // What may live of it (leak_limits.hpp), in a few words, at most 26 characters.
-std::string_view law(Kind kind);
+std::string_view invariant(Kind kind);
 
 struct Tally {
     std::uint64_t born = 0;

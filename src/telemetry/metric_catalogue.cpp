@@ -68,9 +68,9 @@ constexpr Drop kDropped[] = {
     {{"payloads.not_wanted"}},
     {{"streams.busy_peer"}},
     {{"streams.busy_all"}},
-    {{"stories.events_forgotten", "old_event"}},
-    {{"stories.subjects_forgotten", "old_subject"}},
-    {{"stories.dials_unwatched", "dial"}},
+    {{"history.events_forgotten", "old_event"}},
+    {{"history.subjects_forgotten", "old_subject"}},
+    {{"history.dials_unwatched", "dial"}},
     {{"publications.refused"}},
     {{"publications.refused_announcements", "bounds"}},
     {{"publications.lies", "lie"}},
@@ -92,7 +92,7 @@ constexpr Drop kDropped[] = {
     {{"paths.addresses_left_out", "dial_full"}},
     {{"paths.clock_claims_refused", "clock_claim"}, "telemetry"},
     {{"paths.refused_full", "paths_full"}},
-    {{"paths.refused_hearsay", "hearsay"}},
+    {{"paths.refused_unverified", "unverified"}},
     {{"guessing.refused_full", "guessing_full"}},
     {{"guessing.refused_disputed", "witnesses_disagree"}},
     {{"sync.refused", "syncs_full"}},
@@ -153,7 +153,7 @@ constexpr Row kRows[] = {
       {"delivery.open", "inbox"},
       {"streams.live", "streams"},
       {"payloads.live", "payloads"},
-      {"stories.subjects", "stories"},
+      {"history.subjects", "stories"},
       {"publications.wanted", "publications"},
       {"watchers.live", "watchers"},
       {"watch.live", "watches"},
@@ -194,11 +194,11 @@ constexpr Row kRows[] = {
     {{"mesh.unreachable_hints", "{hint}", "Hints of the kernel that nobody listens."},
      "seen_by",
      {{"udp.unreachable_hints", "socket"}, {"paths.unreachable_hints", "detector"}}},
-    {{"mesh.path.probes", "{probe}", "Probes of the ways to connected peers."},
+    {{"mesh.path.probes", "{probe}", "Probes of the paths to connected peers."},
      "kind",
      {{"paths.questions_sent"}, {"paths.questions_received"}, {"paths.answers_received"}}},
     {{"mesh.path.changes", "{event}",
-      "Peers that are reached another way than before; of these, the old one was lost."},
+      "Peers that are reached by another path than before; of these, the old one was lost."},
      "kind",
      {{"paths.moved"}, {"paths.lost"}}},
     {{"mesh.hole_punching", "{event}", "Hole punches that were asked for, answered and arranged for others."},
@@ -236,8 +236,12 @@ constexpr Row kRows[] = {
       {"mesh.echoes_answered", "echo"},
       {"mesh.syncs_served", "sync"},
       {"mesh.questions_served", "question"}}},
-    {{"mesh.ledger.laws_broken", "{law}", "Laws of the ledger broken now.", kGauge}, {}, {{"ledger.laws_broken"}}},
-    {{"mesh.ledger.breaches", "{event}", "Times that a law was broken."}, {}, {{"ledger.laws_broken_ever"}}},
+    {{"mesh.ledger.invariants_broken", "{invariant}", "Invariants of the ledger broken now.", kGauge},
+     {},
+     {{"ledger.invariants_broken"}}},
+    {{"mesh.ledger.breaches", "{event}", "Times that an invariant was broken."},
+     {},
+     {{"ledger.invariants_broken_ever"}}},
 
     // Gossip.
     {{"mesh.gossip.sent", "{message}", "Payload messages sent."}, {}, {{"gossip.payload_sent"}}},
@@ -351,9 +355,9 @@ constexpr Row kRows[] = {
      "result",
      {{"quic.early_data_*"}}},
     {{"mesh.quic.tickets", "{ticket}", "Session tickets kept."}, {}, {{"quic.tickets_received"}}},
-    {{"mesh.udp.trains", "{train}", "Trains of datagrams (GSO, GRO), by direction."},
+    {{"mesh.udp.gso_batches", "{batch}", "Trains of datagrams (GSO, GRO), by direction."},
      "direction",
-     {{"udp.trains_sent", "sent"}, {"udp.trains_received", "received"}}},
+     {{"udp.gso_batches_sent", "sent"}, {"udp.gso_batches_received", "received"}}},
     {{"mesh.udp.datagrams", "{datagram}", "Datagrams, by direction."}, "direction", {{"udp.datagrams_*"}}},
     {{"mesh.udp.bytes", "By", "Bytes of datagrams, by direction."}, "direction", {{"udp.bytes_*"}}},
     {{"mesh.relay.datagrams", "{datagram}", "Datagrams through relays, by direction."},
@@ -367,7 +371,7 @@ constexpr Row kRows[] = {
     {{"mesh.udp.calls", "{call}", "System calls for datagrams, by direction."},
      "direction",
      {{"udp.read_calls", "received"}, {"udp.send_calls", "sent"}}},
-    {{"mesh.udp.deferred", "{train}", "Trains that had to wait for the socket."}, {}, {{"udp.trains_deferred"}}},
+    {{"mesh.udp.deferred", "{batch}", "Trains that had to wait for the socket."}, {}, {{"udp.gso_batches_deferred"}}},
     {{"mesh.udp.sockets", "{socket}", "UDP sockets, and how many have a feature.", kGauge},
      "feature",
      {{"udp.sockets", "any"}, {"udp.sockets_with_*"}, {"udp.side_sockets", "side_port"}}},
@@ -472,9 +476,9 @@ void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point
     it->points.push_back(std::move(point));
 }
 
-std::vector<Metric> metrics_of(std::span<const Figure> figures) {
+std::vector<Metric> metrics_of(std::span<const NamedCounter> figures) {
     std::vector<Metric> metrics;
-    for (const Figure& figure : figures) {
+    for (const NamedCounter& figure : figures) {
         auto place = place_of(figure.name);
         if (!place) continue;
         Point point{std::move(place->attributes), figure.value};

@@ -15,7 +15,7 @@
 namespace grapevine::telemetry {
 
 // A named counter of a part of the node, as the control socket shows it.
-struct Figure {
+struct NamedCounter {
     std::string name;
     std::uint64_t value = 0;
 };
@@ -43,7 +43,7 @@ inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "Memory
 
 // One metric for each spec that occurs, its points in the order of the figures. A figure that the table does not know
 // is not exported: see unmapped().
-std::vector<Metric> metrics_of(std::span<const Figure> figures);
+std::vector<Metric> metrics_of(std::span<const NamedCounter> figures);
 
 // Adds a point to the metric of this spec, which is made if need be.
 void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point);

@@ -20,10 +20,10 @@ std::string label(const Point& point, std::string_view key) {
 }
 
 TEST(MetricCatalogue, EveryDropIsOneMetricByLayerAndCause) {
-    const std::vector<Figure> figures{{"quic.dropped_bad_token", 3},
-                                      {"udp.dropped_queue", 4},
-                                      {"directory.refused.bad_signature", 5},
-                                      {"export.spans_dropped_expired", 6}};
+    const std::vector<NamedCounter> figures{{"quic.dropped_bad_token", 3},
+                                            {"udp.dropped_queue", 4},
+                                            {"directory.refused.bad_signature", 5},
+                                            {"export.spans_dropped_expired", 6}};
     const auto metrics = metrics_of(figures);
     ASSERT_EQ(metrics.size(), 1U);
     EXPECT_EQ(metrics[0].spec->name, "mesh.drops");
@@ -37,7 +37,7 @@ TEST(MetricCatalogue, EveryDropIsOneMetricByLayerAndCause) {
 }
 
 TEST(MetricCatalogue, TopicsAreALabel) {
-    const std::vector<Figure> figures{{"gossip.payload_sent", 7}, {"topic.00ff00ff00.payload_sent", 8}};
+    const std::vector<NamedCounter> figures{{"gossip.payload_sent", 7}, {"topic.00ff00ff00.payload_sent", 8}};
     const auto metrics = metrics_of(figures);
     const Metric* sent = find(metrics, "mesh.gossip.sent");
     ASSERT_NE(sent, nullptr);
@@ -47,14 +47,14 @@ TEST(MetricCatalogue, TopicsAreALabel) {
 }
 
 TEST(MetricCatalogue, RedundancyIsARatio) {
-    const auto metrics = metrics_of(std::vector<Figure>{{"gossip.rmr_ppm", 250'000}});
+    const auto metrics = metrics_of(std::vector<NamedCounter>{{"gossip.rmr_ppm", 250'000}});
     ASSERT_EQ(metrics.size(), 1U);
     EXPECT_DOUBLE_EQ(std::get<double>(metrics[0].points[0].value), 0.25);
     EXPECT_EQ(metrics[0].spec->instrument, Instrument::gauge);
 }
 
 TEST(MetricCatalogue, WhatHasNoRowIsNamed) {
-    const std::vector<Figure> figures{
+    const std::vector<NamedCounter> figures{
         {"quic.bytes_sent", 1}, {"quic.invented", 1},      {"gossip.invented", 1},     {"topic.ab", 1},
         {"topic..x", 1},        {"directory.refused.", 1}, {"export.spans_missing", 1}};
     EXPECT_EQ(unmapped(figures), (std::vector<std::string>{"quic.invented", "gossip.invented", "topic.ab", "topic..x",

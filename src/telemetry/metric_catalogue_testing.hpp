@@ -11,9 +11,9 @@
 namespace grapevine::telemetry {
 
 // The figures that no metric has a point of.
-inline std::vector<std::string> unmapped(std::span<const Figure> figures) {
+inline std::vector<std::string> unmapped(std::span<const NamedCounter> figures) {
     std::vector<std::string> names;
-    for (const Figure& figure : figures)
+    for (const NamedCounter& figure : figures)
         if (metrics_of(std::span(&figure, 1)).empty()) names.push_back(figure.name);
     return names;
 }

@@ -64,12 +64,6 @@ void write_head(Writer& out, const Deliver& deliver) {
     out.text(deliver.name);
 }
 
-void write(Writer& out, const Deliver& deliver) {
-    write_head(out, deliver);
-    out.bytes(deliver.payload);
-    write_context(out, deliver.context);
-}
-
 void write(Writer& out, const DeliverLarge& large) {
     write_head(out, large.message);
     out.varint(large.size);
@@ -102,6 +96,22 @@ base::Bytes encode_one(const Frame& frame) {
     Writer payload(expected);
     write(payload, frame);
     return frame_bytes(static_cast<std::uint8_t>(tag_of(frame)), payload.take());
+}
+
+// Copies the payload once.
+base::Bytes encode_one(const Deliver& deliver) {
+    Writer head(128), tail;
+    write_head(head, deliver);
+    head.varint(deliver.payload.size());
+    write_context(tail, deliver.context);
+    const base::Bytes before = head.take(), after = tail.take();
+    const std::size_t size = before.size() + deliver.payload.size() + after.size();
+    Writer out(1 + varint_size(size) + size);
+    out.u8(static_cast<std::uint8_t>(tag_of(deliver)));
+    out.varint(size);
+    for (const base::Bytes* part : {&before, &deliver.payload, &after})
+        out.raw(*part);
+    return out.take();
 }
 
 MessageSequence read_sequence(Reader& in) {

@@ -7,7 +7,7 @@
 
 #include "wire/digest.hpp"
 #include "wire/fuzz_require_testing.hpp"
-#include "wire/glance.hpp"
+#include "wire/peek.hpp"
 #include "wire/postcard.hpp"
 
 namespace {
@@ -32,7 +32,7 @@ base::Bytes signed_envelope(std::uint8_t kind, base::ByteView body) {
     return out.take();
 }
 
-bool agrees(const wire::Glance& seen, const wire::Claim& claim) {
+bool agrees(const wire::HeaderPeek& seen, const wire::Claim& claim) {
     if (const auto* digest = std::get_if<wire::Digest>(&claim))
         return !seen.accused && seen.mesh == digest->mesh && seen.sequence == digest->sequence;
     const auto& accusation = std::get<wire::Accusation>(claim);
@@ -42,14 +42,14 @@ bool agrees(const wire::Glance& seen, const wire::Claim& claim) {
 
 void check(base::ByteView bytes) {
     (void)wire::origin_of(bytes);
-    (void)wire::glance(bytes);
+    (void)wire::peek_header(bytes);
     const auto statement = wire::open_statement(bytes);
     if (!statement) {
         require(!statement.error().message.empty());
         return;
     }
     require(statement->envelope == base::Bytes(bytes.begin(), bytes.end()));
-    const auto seen = wire::glance(bytes);
+    const auto seen = wire::peek_header(bytes);
     require(seen && seen->signer == statement->signer && agrees(*seen, statement->claim));
     const auto origin = wire::origin_of(bytes);
     require(origin && origin->signer == statement->signer);

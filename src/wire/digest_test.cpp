@@ -7,7 +7,7 @@
 
 #include "wire/admission.hpp"
 #include "wire/generators_testing.hpp"
-#include "wire/glance.hpp"
+#include "wire/peek.hpp"
 #include "wire/postcard.hpp"
 #include "wire/vectors_testing.hpp"
 
@@ -195,9 +195,9 @@ TEST(Statement, WhatIsSignedOpens) {
     }
 }
 
-TEST(Glance, SeesWhatTheClaimSays) {
+TEST(HeaderPeek, SeesWhatTheClaimSays) {
     const Digest digest = typical();
-    const auto of_digest = glance(sign(key_of(1), digest).envelope);
+    const auto of_digest = peek_header(sign(key_of(1), digest).envelope);
     ASSERT_TRUE(of_digest);
     EXPECT_EQ(of_digest->signer, id_of<EndpointId>(kId1));
     EXPECT_EQ(of_digest->mesh, digest.mesh);
@@ -205,12 +205,12 @@ TEST(Glance, SeesWhatTheClaimSays) {
     EXPECT_FALSE(of_digest->accused);
 
     const Accusation accused = accusation();
-    const auto of_accusation = glance(sign(key_of(1), accused).envelope);
+    const auto of_accusation = peek_header(sign(key_of(1), accused).envelope);
     ASSERT_TRUE(of_accusation);
     EXPECT_EQ(of_accusation->accused, accused.accused);
     EXPECT_EQ(of_accusation->sequence, accused.sequence);
     EXPECT_EQ(of_accusation->phase, accused.phase);
-    EXPECT_FALSE(glance(hex("01 02")));
+    EXPECT_FALSE(peek_header(hex("01 02")));
 }
 
 // Invariant 5: a digest with seven neighbours stays within 512 bytes, its envelope included.

@@ -9,11 +9,11 @@
 //
 // Payloads: Hello: version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release ·
 // Refused: code u8, text · Ping: nonce u64, context · Pong: nonce u64, context, times · Echo: bytes · SyncTurn: list of
-// ranges, list of wanted ids, list of statements, list of tombstones (id, sequence), context · Resolve and Resolved: resolve.hpp · Revocations: bytes ·
-// ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port · PunchMe and Introduce: id, list of such
-// addresses, in a PunchMe the ports u8 if they are told · Locate: id · Located: `00`, or `01` and such an address; port
-// u16. A range is its `from` and its content: `00`, or `01` and 16 bytes, or `02` and a list of {id, sequence u64}.
-// Ranges ascend strictly by `from`; so do the entries of a range, within its bounds.
+// ranges, list of wanted ids, list of statements, list of tombstones (id, sequence), context · Resolve and Resolved:
+// resolve.hpp · Revocations: bytes · ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port · PunchMe
+// and Introduce: id, list of such addresses, in a PunchMe the ports u8 if they are told · Locate: id · Located: `00`,
+// or `01` and such an address; port u16. A range is its `from` and its content: `00`, or `01` and 16 bytes, or `02` and
+// a list of {id, sequence u64}. Ranges ascend strictly by `from`; so do the entries of a range, within its bounds.
 //
 // Context and times (wire/trace_codec.hpp) are there only in a trace: the context of the span that sends the
 // frame, in a SyncTurn only in an exchange's first; the times in an answer to a frame that had a context.

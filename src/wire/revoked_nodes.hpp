@@ -2,14 +2,12 @@
 
 // How a list of revocations names a whole node, and how a ticket says when it was signed.
 //
-// Release 0.1.0 knows tickets by their serials only, and refuses a ticket or a list with a field that it does not know
-// (admission.hpp, rule 1). Both facts therefore have their place in the fields that exist: nodes of that release read
-// such a ticket and such a list as any other, pass the list on, and obey the serials in it.
+// Tickets and lists are decoded strictly, so both facts have their place in the fields that exist.
 //
 // Rules, with their reasons:
 //  1. A dated serial holds the second in which the ticket was signed (34 bits, until the year 2514), and 30 bits of a
-//     hash of that second and the ticket's other fields. The hash tells a dated serial from the random ones of release
-//     0.1.0, of which one in 2^30 is taken for dated, and keeps apart the tickets of one second.
+//     hash of that second and the ticket's other fields. The hash tells a dated serial from a random one,
+//     of which one in 2^30 is taken for dated, and keeps apart the tickets of one second.
 //  2. An entry of a list whose expiry is at least kRevokedNodeFrom, which no ticket reaches, revokes a node. Its serial
 //     is the node's number: the first eight bytes of its id. What the expiry has above kRevokedNodeFrom is a moment:
 //     the entry revokes every ticket of the node that was signed until then, and those that do not say when.

@@ -91,7 +91,7 @@ TEST(RevokedNode, ATicketWithTheNumberOfANodeIsNotRevoked) {
     EXPECT_FALSE(revokes(list, ticket_of(2, number_of(key_of(1).id()))));
 }
 
-// The very bytes that release 0.1.0 reads: version, mesh, list version, count, then serial and expiry.
+// The bytes of any list: version, mesh, list version, count, then serial and expiry.
 TEST(RevokedNode, HasTheFormOfRelease010) {
     EndpointId node;
     node.bytes = {0, 0, 0, 0, 0, 0, 1, 0, 0xff};

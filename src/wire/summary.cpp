@@ -205,9 +205,9 @@ tl::expected<SignedSummary, StatementError> open_summary(base::ByteView bytes, b
     return SignedSummary{envelope->signer, *std::move(summary), base::Bytes(bytes.begin(), bytes.end())};
 }
 
-std::optional<SummaryGlance> glance_at_summary(base::ByteView envelope) {
+std::optional<SummaryPeek> peek_summary(base::ByteView envelope) {
     Reader in("summary", envelope);
-    SummaryGlance result;
+    SummaryPeek result;
     const std::uint8_t kind = in.u8("kind");
     result.signer = in.id<base::EndpointId>("signer");
     Reader body("summary", in.bytes("body", kSummaryMax));

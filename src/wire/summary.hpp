@@ -75,14 +75,14 @@ SignedSummary sign(const base::SecretKey& key, Summary summary);
 tl::expected<SignedSummary, StatementError> open_summary(base::ByteView envelope,
                                                          base::VerificationMemo* memo = nullptr);
 
-// A look before the signature is checked, as wire/glance.hpp: nothing is believed because of it. Nothing when the bytes
+// A look before the signature is checked, as wire/peek.hpp: nothing is believed because of it. Nothing when the bytes
 // have not the form above; open_summary then says what is wrong.
-struct SummaryGlance {
+struct SummaryPeek {
     base::EndpointId signer;
     std::string fabric;
     std::string mesh;
     Sequence sequence;
 };
-std::optional<SummaryGlance> glance_at_summary(base::ByteView envelope);
+std::optional<SummaryPeek> peek_summary(base::ByteView envelope);
 
 }  // namespace grapevine::wire

@@ -19,7 +19,7 @@ const base::SecretKey& key() {
 }
 
 void check(base::ByteView bytes) {
-    const auto seen = wire::glance_at_summary(bytes);
+    const auto seen = wire::peek_summary(bytes);
     const auto opened = wire::open_summary(bytes);
     if (!opened) {
         require(!opened.error().message.empty());

@@ -121,14 +121,14 @@ TEST(Summary, WhatIsSignedOpens) {
         const auto opened = open_summary(signed_summary.envelope);
         ASSERT_TRUE(opened);
         EXPECT_EQ(*opened, signed_summary);
-        const auto seen = glance_at_summary(signed_summary.envelope);
+        const auto seen = peek_summary(signed_summary.envelope);
         ASSERT_TRUE(seen);
         EXPECT_EQ(seen->signer, signed_summary.signer);
         EXPECT_EQ(seen->fabric, "default");
         EXPECT_EQ(seen->mesh, "mesh2");
         EXPECT_EQ(seen->sequence, Sequence{300});
     }
-    EXPECT_FALSE(glance_at_summary(hex("01 02")));
+    EXPECT_FALSE(peek_summary(hex("01 02")));
 }
 
 TEST(Summary, OfThreeGatewaysWithIpv4IsCompact) {

@@ -101,7 +101,7 @@ describe('WorldStore', () => {
     expect(store.ageOf(store.nodes.get('a')!)).toBe(2010);
   });
 
-  it('knows a rate from two words, and none across two lives', () => {
+  it('knows a rate from two words, and none across two incarnations', () => {
     let now = 0;
     const store = new WorldStore(() => now);
     store.replace(world(), 0);

@@ -6,12 +6,12 @@
 
 #include "admission/calendar.hpp"
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/mesh/mesh_node.hpp"
 #include "command/mesh/mesh_options.hpp"
 #include "command/mesh/mesh_words.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -9,9 +9,9 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/node_registry.hpp"
 
 namespace grapevine::apps {

@@ -11,7 +11,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 #include "io/files/authority_file.hpp"
 #include "wire/admission.hpp"
 

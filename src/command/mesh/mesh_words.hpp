@@ -9,7 +9,7 @@
 #include "admission/examination.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "grapevine/node_main_words.hpp"
+#include "cli/words.hpp"
 #include "io/files/authority_file.hpp"
 #include "wire/admission.hpp"
 

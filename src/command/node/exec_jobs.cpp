@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kComplaintsMax = 4096;  // Bytes of stderr that are kept: the last.
 
 Answer failure(std::string_view text) {
-    return {Answer::Verdict::failed, {text.begin(), text.end()}};
+    return {Answer::Disposition::failed, {text.begin(), text.end()}};
 }
 
 std::string last_line(std::string_view text) {
@@ -139,7 +139,7 @@ private:
         }
         if (reply_.size() > options_.output_max)
             return fail("more than " + std::to_string(options_.output_max) + " bytes of output");
-        finish({Answer::Verdict::done, std::move(reply_)});
+        finish({Answer::Disposition::done, std::move(reply_)});
     }
 
     // Its number, and so its group's, is nobody else's until it has been waited for.
@@ -183,7 +183,7 @@ void ExecJobs::run(const Incoming& incoming, Answerer answer) {
 
 void ExecJobs::run(std::vector<std::uint8_t> input, const std::vector<std::string>& environment,
                    base::Duration time_left, Answerer answer) {
-    if (jobs_.size() >= options_.jobs_max) return answer({Answer::Verdict::refused, {}});
+    if (jobs_.size() >= options_.jobs_max) return answer({Answer::Disposition::refused, {}});
     auto process = spawn_process({"/bin/sh", "-c", options_.command}, ChildInput::pipe, environment);
     if (!process) return answer(failure(process.error().message));
     const std::uint64_t id = ++last_id_;

@@ -45,14 +45,14 @@ struct ExecJobsTest : ::testing::Test {
     void expect_done(const std::string& command, const std::string& reply, std::vector<std::uint8_t> payload = {}) {
         const auto answer = answer_of(command, std::move(payload));
         ASSERT_TRUE(answer);
-        EXPECT_EQ(answer->verdict, Answer::Verdict::done) << text_of(answer->payload);
+        EXPECT_EQ(answer->verdict, Answer::Disposition::done) << text_of(answer->payload);
         EXPECT_EQ(text_of(answer->payload), reply);
     }
     void expect_failed(const std::string& command, const std::string& text, std::vector<std::uint8_t> payload = {},
                        std::chrono::nanoseconds time_left = 60s) {
         const auto answer = answer_of(command, std::move(payload), time_left);
         ASSERT_TRUE(answer);
-        EXPECT_EQ(answer->verdict, Answer::Verdict::failed);
+        EXPECT_EQ(answer->verdict, Answer::Disposition::failed);
         EXPECT_EQ(text_of(answer->payload), text);
     }
 
@@ -77,7 +77,7 @@ TEST_F(ExecJobsTest, AFailureSaysWhy) {
     expect_failed("kill -SEGV $$", "signal 11 (Segmentation fault)");
     const auto answer = answer_of("no-such-command-here");
     ASSERT_TRUE(answer);
-    EXPECT_EQ(answer->verdict, Answer::Verdict::failed);
+    EXPECT_EQ(answer->verdict, Answer::Disposition::failed);
     EXPECT_NE(text_of(answer->payload).find("not found"), std::string::npos) << text_of(answer->payload);
 }
 
@@ -116,7 +116,7 @@ TEST_F(ExecJobsTest, BeyondItsBoundItRefusesAndItsEndKillsAll) {
         EXPECT_EQ(jobs.running(), 2U);
     }
     ASSERT_EQ(answers.size(), 1U);
-    EXPECT_EQ(answers[0].verdict, Answer::Verdict::refused);
+    EXPECT_EQ(answers[0].verdict, Answer::Disposition::refused);
 }
 
 TEST(HandledLog, EachMessageIsOneWholeRecord) {

@@ -7,9 +7,9 @@
 
 #include <boost/json.hpp>
 
+#include "cli/json.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 
 namespace grapevine::apps {
 namespace {

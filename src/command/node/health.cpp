@@ -12,12 +12,12 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/health_words.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/json.hpp"
 #include "io/control/node_registry.hpp"
 #include "io/control/supervisor_registry.hpp"

@@ -1,4 +1,4 @@
-// `grapevine ledger`: everything that lives in a running node, by kind, and whether its law is kept.
+// `grapevine ledger`: everything that lives in a running node, by kind, and whether its invariant is kept.
 
 #include <signal.h>
 #include <unistd.h>
@@ -34,7 +34,7 @@ std::string limit_text(const object& row) {
     return std::to_string(*limit) + (age ? ", " + duration_text(*age) : std::string());
 }
 
-// Broken laws first, then what lives, then what does not.
+// Broken invariants first, then what lives, then what does not.
 int rank(const object& row) {
     return text_or_dash(row, "state") == "broken" ? 0 : number_in(row, "alive") > 0 ? 1 : 2;
 }
@@ -62,14 +62,14 @@ std::vector<Cell> cells(const object& row) {
              : state == "ok" ? "ok"
                              : "-",
              broken ? Tint::bad : Tint::plain},
-            {text_or_dash(row, "law"), Tint::dim}};
+            {text_or_dash(row, "invariant"), Tint::dim}};
 }
 
 std::string summary(const Terminal& terminal, const object& answer) {
-    const std::uint64_t broken = number_in(answer, "laws_broken");
+    const std::uint64_t broken = number_in(answer, "invariants_broken");
     std::string line = text_or_dash(answer, "name") + ": ";
-    line += broken == 0 ? "every law is kept" : tinted(terminal, Tint::bad, std::to_string(broken) + " broken");
-    const std::uint64_t ever = number_in(answer, "laws_broken_ever");
+    line += broken == 0 ? "every invariant is kept" : tinted(terminal, Tint::bad, std::to_string(broken) + " broken");
+    const std::uint64_t ever = number_in(answer, "invariants_broken_ever");
     line += ever > broken ? ", " + std::to_string(ever) + " broken since its start" : "";
     if (const object* kernel = object_in(answer, "kernel")) {
         line += "; kernel: " + std::to_string(number_in(*kernel, "descriptors")) + " descriptors, " +
@@ -86,8 +86,9 @@ std::vector<std::string> ledger_lines(const object& answer) {
     for (const object* row : sorted_rows(answer)) {
         rows.push_back(cells(*row));
         if (text_or_dash(*row, "state") == "broken") {
-            lines.push_back(tinted(terminal, Tint::bad,
-                                   text_or_dash(*row, "kind") + ": the law is '" + text_or_dash(*row, "law") + "'"));
+            lines.push_back(
+                tinted(terminal, Tint::bad,
+                       text_or_dash(*row, "kind") + ": the invariant is '" + text_or_dash(*row, "invariant") + "'"));
         }
     }
     for (std::string& line : table_lines(terminal,
@@ -122,10 +123,10 @@ int run_ledger(const cli::Parsed& parsed) {
 Command ledger_command() {
     return {.name = "ledger",
             .arguments = {"[NODE]", 0, 1},
-            .summary = "show all that lives in a running node, by kind, and its laws",
+            .summary = "show all that lives in a running node, by kind, and its invariants",
             .details =
                 "Connections, streams, timers, descriptors and so on: how many were born and ended and live, the age "
-                "of the oldest, how many and how old the law of the kind allows, and whether it is kept.",
+                "of the oldest, how many and how old the invariant of the kind allows, and whether it is kept.",
             .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
             .flags = joined_flags({{"--watch", cli::Arity::none, "", "again once a second, until interrupted"},
                                    {"--json", cli::Arity::none, "", "one JSON object a line"}},

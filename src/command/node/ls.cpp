@@ -18,6 +18,7 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/node/fabric_view.hpp"
 #include "command/shared/event_words.hpp"
@@ -27,7 +28,6 @@
 #include "command/shared/node_view.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/node_follower.hpp"
 #include "io/loop/runtime.hpp"
 

@@ -8,12 +8,12 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/version.hpp"
 #include "command/command.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_version.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -55,7 +55,7 @@ std::string nat_text(const object& answer) {
     if (nat == "none" && answer.contains("port_mapping")) return "forwards a port to this node";
     if (nat == "none") return "none: others see an address of this machine";
     if (nat == "endpoint-independent") return "the same port for everybody: others can be let in";
-    if (nat == "counted") return "another port for each peer, counted up: a direct way can be found to most";
+    if (nat == "counted") return "another port for each peer, counted up: a direct path can be found to most";
     if (nat == "random") return "another port for each peer, at random: to some only a relay leads";
     return "unknown: fewer than two peers outside see this node by IPv4";
 }

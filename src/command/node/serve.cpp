@@ -39,7 +39,7 @@ public:
         if (server->options_.log) {
             if (const auto added = server->options_.log->add(incoming); !added) {
                 const std::string& text = added.error().message;
-                return answer({Answer::Verdict::failed, {text.begin(), text.end()}});
+                return answer({Answer::Disposition::failed, {text.begin(), text.end()}});
             }
         }
         const base::Duration delay = server->options_.delay;

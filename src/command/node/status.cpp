@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/health_words.hpp"
@@ -11,7 +12,6 @@
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "command/shared/text.hpp"
-#include "grapevine/node_main_json.hpp"
 
 namespace grapevine::apps {
 namespace {

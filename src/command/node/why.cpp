@@ -7,12 +7,12 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/node_registry.hpp"
 
 namespace grapevine::apps {
@@ -142,7 +142,7 @@ std::string events_table(const Terminal& terminal, const object& answer) {
     return out;
 }
 
-std::string story_of(const Terminal& terminal, const object& answer) {
+std::string history_of_peer(const Terminal& terminal, const object& answer) {
     const std::string id = text_in(answer, "id").substr(0, 10);
     std::string out = tinted(terminal, Tint::bold, base::printable(text_in(answer, "name"))) +
                       (id.empty() ? "" : " (" + id + ")") + ", as " + base::printable(text_in(answer, "by")) +
@@ -170,7 +170,7 @@ std::string question_about(const std::string& name) {
 
 int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
     return show_reply(parsed, reply,
-                      [](const object& answer) { return story_of(inspect_terminal(STDOUT_FILENO), answer); });
+                      [](const object& answer) { return history_of_peer(inspect_terminal(STDOUT_FILENO), answer); });
 }
 
 int run_one(const cli::Parsed& parsed) {
@@ -178,9 +178,9 @@ int run_one(const cli::Parsed& parsed) {
     // Somebody else of its mesh knows more of a node than itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));
     const int shown = show(parsed, reply);
-    const bool has_story =
+    const bool has_history =
         reply && (text_in(reply->value, "acquaintance") != "unknown" || reply->value.contains("events"));
-    return shown == 0 && !has_story ? cli::exit_code(cli::Exit::not_found) : shown;
+    return shown == 0 && !has_history ? cli::exit_code(cli::Exit::not_found) : shown;
 }
 
 // Each of the two is asked about the other, as far as they run here.

@@ -11,9 +11,10 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/relay/relay_access.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "io/files/fd.hpp"
 #include "io/log/output.hpp"
 #include "io/loop/orphans.hpp"
 #include "io/net/announced_addrs.hpp"
@@ -164,6 +165,7 @@ void reload_access(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log)
 }
 
 int run_relay(const cli::Parsed& parsed) {
+    io::raise_descriptor_limit();
     auto config = read_options(parsed);
     if (!config) return cli::fail_with(config.error());
     io::Runtime runtime;

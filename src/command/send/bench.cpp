@@ -8,11 +8,11 @@
 
 #include "base/durations.hpp"
 #include "base/units.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/send/load_view.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/json.hpp"
 
 namespace grapevine::apps {

@@ -6,11 +6,11 @@
 
 #include "base/encoding.hpp"
 #include "base/units.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 
 namespace grapevine::apps {
 namespace {

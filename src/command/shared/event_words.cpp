@@ -118,7 +118,7 @@ std::string node_event_words(const object& event, const NameOf& name_of) {
         return (kind == "issue_ended" ? "over: " : text_in(event, "severity") + ": ") +
                base::printable(text_in(event, "text"), 400);
     }
-    const std::string text = text_in(event, "text") + text_in(event, "law") + text_in(event, "reason");
+    const std::string text = text_in(event, "text") + text_in(event, "invariant") + text_in(event, "reason");
     return spaced(kind) + (subject.empty() ? "" : ": " + subject) +
            (text.empty() ? "" : ": " + base::printable(text, 400));
 }

@@ -35,7 +35,8 @@ TEST(EventWords, OfANode) {
               "m.b is suspected by <x>: connection lost");
     EXPECT_EQ(node(R"({"event":"refuted","name":"m.b","accuser":"x"})"), "m.b refuted what was said of it");
     EXPECT_EQ(node(R"({"event":"mesh_appeared","mesh":"m2"})"), "mesh m2 appeared");
-    EXPECT_EQ(node(R"({"event":"law_broken","kind":"stream","law":"owned"})"), "law broken: kind stream: owned");
+    EXPECT_EQ(node(R"({"event":"invariant_broken","kind":"stream","invariant":"owned"})"),
+              "invariant broken: kind stream: owned");
     EXPECT_EQ(node(R"({"event":"issue_began","severity":"critical","text":"no seed answers"})"),
               "critical: no seed answers");
     EXPECT_EQ(node(R"({"event":"issue_ended","severity":"critical","text":"no seed answers"})"),

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cli/version.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/node_view.hpp"
 #include "command/shared/query.hpp"
@@ -12,7 +13,6 @@
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"
 #include "command/shared/text.hpp"
-#include "grapevine/node_main_version.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -12,11 +12,11 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "cli/version.hpp"
 #include "command/command.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/node_choice.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "io/control/control_request.hpp"
 #include "io/control/json.hpp"
 #include "io/control/supervisor_registry.hpp"

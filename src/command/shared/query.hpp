@@ -13,8 +13,8 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "cli/flags.hpp"
 #include "command/shared/node_choice.hpp"
-#include "grapevine/node_main_flags.hpp"
 #include "io/control/control.hpp"
 #include "wire/delivery.hpp"
 

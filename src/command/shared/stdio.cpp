@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include "base/encoding.hpp"
-#include "grapevine/node_main_words.hpp"
+#include "cli/words.hpp"
 
 namespace grapevine::apps {
 namespace {

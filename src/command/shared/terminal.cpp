@@ -7,7 +7,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "grapevine/node_main_words.hpp"
+#include "cli/words.hpp"
 
 namespace grapevine::apps {
 namespace {

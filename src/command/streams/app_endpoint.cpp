@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "base/ed25519.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "grapevine/convert.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/files/key_file.hpp"
 #include "io/log/stream_writer.hpp"
 #include "wire/addr.hpp"

@@ -9,7 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 #include "io/host.hpp"
 #include "io/loop/runtime.hpp"
 

@@ -14,11 +14,11 @@
 #include "base/bytes.hpp"
 #include "base/encoding.hpp"
 #include "base/ids.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/stdio.hpp"
 #include "command/streams/app_endpoint.hpp"
 #include "grapevine/convert.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/loop/end_guard.hpp"
 
 namespace grapevine::apps {

@@ -18,7 +18,7 @@ namespace {
 
 namespace json = boost::json;
 
-json::object to_json(const HttpServer::Counters& counters) {
+json::object to_json(const httpd::HttpServer::Counters& counters) {
     return {{"accepted", counters.accepted},
             {"requests", counters.requests},
             {"connections_refused", counters.connections_refused},
@@ -85,11 +85,11 @@ public:
     base::Status listen(CollectorGuests guests) override {
         receiver_.on_spans(std::move(guests.on_spans));
         receiver_.on_points(std::move(guests.on_points));
-        std::vector<HttpRoute> routes = receiver_.routes();
-        for (std::vector<HttpRoute> more : {api_.routes(), std::move(guests.routes)})
+        std::vector<httpd::HttpRoute> routes = receiver_.routes();
+        for (std::vector<httpd::HttpRoute> more : {api_.routes(), std::move(guests.routes)})
             routes.insert(routes.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
-        auto server =
-            HttpServer::start(runtime_, config_.listen, config_.http, std::move(routes), std::move(guests.policy));
+        auto server = httpd::HttpServer::start(runtime_, config_.listen, config_.http, std::move(routes),
+                                               std::move(guests.policy));
         if (!server) return tl::unexpected(server.error());
         server_ = std::move(*server);
         record_ = {server_->url(), lock_.path().string(), ::getpid(), runtime_.wall_now().unix_ms};
@@ -119,7 +119,7 @@ public:
 
     [[nodiscard]] const CollectorRecord& record() const override { return record_; }
     [[nodiscard]] Store& store() override { return *store_; }
-    [[nodiscard]] HttpServer& server() override { return *server_; }
+    [[nodiscard]] httpd::HttpServer& server() override { return *server_; }
     [[nodiscard]] const OtlpReceiver::Counters& received() const override { return receiver_.counters(); }
 
 private:
@@ -139,7 +139,7 @@ private:
     Queries queries_;
     OtlpReceiver receiver_;
     Api api_;
-    std::unique_ptr<HttpServer> server_;
+    std::unique_ptr<httpd::HttpServer> server_;
     CollectorRecord record_;
     io::TaskId maintenance_;
 };

@@ -16,7 +16,7 @@
 #include "console/collector/collector_registry.hpp"
 #include "console/collector/otlp_receiver.hpp"
 #include "console/collector/store.hpp"
-#include "console/http/http_server.hpp"
+#include "io/http/server/http_server.hpp"
 #include "io/loop/runtime.hpp"
 
 namespace grapevine::console {
@@ -25,14 +25,14 @@ struct CollectorConfig {
     base::SocketAddr listen = base::SocketAddr::v4(127, 0, 0, 1, 4318);  // OTLP/HTTP's port.
     std::filesystem::path directory;                                     // Of the store; made if absent.
     StoreLimits store;
-    HttpLimits http;
+    httpd::HttpLimits http;
     std::string version;  // For /api/status.
 };
 
 // What else is served on the collector's port, and what it is told.
 struct CollectorGuests {
-    std::vector<HttpRoute> routes{};  // After the collector's own.
-    HttpPolicy policy{};
+    std::vector<httpd::HttpRoute> routes{};  // After the collector's own.
+    httpd::HttpPolicy policy{};
     std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Those that were stored.
     std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Likewise.
 };
@@ -58,7 +58,7 @@ public:
     [[nodiscard]] virtual boost::json::object status() = 0;
     [[nodiscard]] virtual Store& store() = 0;
     // Once it listens.
-    [[nodiscard]] virtual HttpServer& server() = 0;
+    [[nodiscard]] virtual httpd::HttpServer& server() = 0;
     [[nodiscard]] virtual const OtlpReceiver::Counters& received() const = 0;
 
 protected:

@@ -7,9 +7,9 @@
 
 #include <boost/json.hpp>
 
-#include "console/http/gunzip.hpp"
 #include "io/files/temp_dir_testing.hpp"
 #include "io/http/http_client.hpp"
+#include "io/http/server/gunzip.hpp"
 #include "otlp/encode_testing.hpp"
 #include "telemetry/catalogue.hpp"
 
@@ -100,7 +100,7 @@ TEST_F(CollectorTest, ReceivesAndAnswers) {
     start();
     const std::string traces = boot_request();
     EXPECT_EQ(post("/v1/traces", traces).status, 200U);
-    EXPECT_EQ(post("/v1/traces", gzip(traces), "application/x-protobuf; x=y", true).status, 200U);  // Once more.
+    EXPECT_EQ(post("/v1/traces", httpd::gzip(traces), "application/x-protobuf; x=y", true).status, 200U);  // Once more.
 
     telemetry::LogRecord log;
     log.unix_ns = runtime_.wall_now().unix_ms * kMillisecond;
@@ -158,7 +158,7 @@ TEST_F(CollectorTest, SaysThatTheStoreIsFull) {
         spans[i].id.bytes[2] = 1;
         spans[i].attributes = {{"text", std::string(600, 'x')}};
     }
-    const std::string packed = gzip(otlp::encode_traces(resource(), std::span(spans).first(6000)));
+    const std::string packed = httpd::gzip(otlp::encode_traces(resource(), std::span(spans).first(6000)));
     const io::HttpAnswer answer = post("/v1/traces", packed, "application/x-protobuf", true);
     EXPECT_EQ(answer.status, 503U) << answer.body;
     EXPECT_EQ(answer.header("Retry-After"), "10");

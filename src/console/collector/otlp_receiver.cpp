@@ -18,9 +18,9 @@ constexpr std::size_t kMessageMax = 120;  // Of one byte's length below.
 enum class RpcCode : std::uint8_t { invalid_argument = 3, resource_exhausted = 8, internal = 13, unavailable = 14 };
 
 // google.rpc.Status: code = 1, message = 2.
-HttpResponse status_response(unsigned status, RpcCode code, std::string_view message) {
+httpd::HttpResponse status_response(unsigned status, RpcCode code, std::string_view message) {
     const std::string_view cut = message.substr(0, kMessageMax);
-    HttpResponse out;
+    httpd::HttpResponse out;
     out.status = status;
     out.content_type = kProtobuf;
     out.body += '\x08';
@@ -33,22 +33,22 @@ HttpResponse status_response(unsigned status, RpcCode code, std::string_view mes
 
 }  // namespace
 
-std::vector<HttpRoute> OtlpReceiver::routes() {
+std::vector<httpd::HttpRoute> OtlpReceiver::routes() {
     return {{"POST", "/v1/traces",
-             [this](const HttpRequest& request) {
+             [this](const httpd::HttpRequest& request) {
                  return receive(request, [](std::string_view body) { return otlp::decode_traces(body); });
              }},
             {"POST", "/v1/metrics",
-             [this](const HttpRequest& request) {
+             [this](const httpd::HttpRequest& request) {
                  return receive(request, [](std::string_view body) { return otlp::decode_metrics(body); });
              }},
-            {"POST", "/v1/logs", [this](const HttpRequest& request) {
+            {"POST", "/v1/logs", [this](const httpd::HttpRequest& request) {
                  return receive(request, [](std::string_view body) { return otlp::decode_logs(body); });
              }}};
 }
 
 template <typename Decode>
-HttpResponse OtlpReceiver::receive(const HttpRequest& request, Decode decode) {
+httpd::HttpResponse OtlpReceiver::receive(const httpd::HttpRequest& request, Decode decode) {
     ++counters_.requests;
     if (request.content_type != kProtobuf) {
         ++counters_.unsupported_type;
@@ -69,14 +69,14 @@ HttpResponse OtlpReceiver::receive(const HttpRequest& request, Decode decode) {
     } else if constexpr (std::is_same_v<std::decay_t<decltype(*decoded)>, otlp::Decoded<otlp::PointRow>>) {
         if (on_points_) on_points_(*decoded);
     }
-    HttpResponse response;
+    httpd::HttpResponse response;
     response.content_type = kProtobuf;
     response.body = otlp::encode_response({decoded->refused + added->refused,
                                            base::printable(decoded->reason.empty() ? added->reason : decoded->reason)});
     return response;
 }
 
-HttpResponse OtlpReceiver::store_error(const base::Error& error, std::size_t items) {
+httpd::HttpResponse OtlpReceiver::store_error(const base::Error& error, std::size_t items) {
     log_.write(io::LogLevel::error, "collector.store", "%zu items dropped: %s", items, error.message.c_str());
     if (error.code != base::ErrorCode::exhausted && error.code != base::ErrorCode::busy) {
         ++counters_.store_failed;
@@ -84,7 +84,7 @@ HttpResponse OtlpReceiver::store_error(const base::Error& error, std::size_t ite
     }
     const bool full = error.code == base::ErrorCode::exhausted;
     ++(full ? counters_.store_full : counters_.store_busy);
-    HttpResponse response =
+    httpd::HttpResponse response =
         status_response(503, full ? RpcCode::resource_exhausted : RpcCode::unavailable, base::printable(error.message));
     response.headers.emplace_back("Retry-After", full ? "10" : "1");
     return response;

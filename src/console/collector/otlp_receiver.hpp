@@ -15,7 +15,7 @@
 
 #include "base/time.hpp"
 #include "console/collector/store.hpp"
-#include "console/http/http_server.hpp"
+#include "io/http/server/http_server.hpp"
 #include "io/log/log.hpp"
 #include "otlp/decode.hpp"
 
@@ -44,13 +44,13 @@ public:
     // Told of the spans and points that were stored.
     void on_spans(std::function<void(const otlp::Decoded<otlp::SpanRow>&)> tap) { on_spans_ = std::move(tap); }
     void on_points(std::function<void(const otlp::Decoded<otlp::PointRow>&)> tap) { on_points_ = std::move(tap); }
-    std::vector<HttpRoute> routes();
+    std::vector<httpd::HttpRoute> routes();
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
     template <typename Decode>
-    HttpResponse receive(const HttpRequest& request, Decode decode);
-    HttpResponse store_error(const base::Error& error, std::size_t items);
+    httpd::HttpResponse receive(const httpd::HttpRequest& request, Decode decode);
+    httpd::HttpResponse store_error(const base::Error& error, std::size_t items);
 
     Store& store_;
     io::Log& log_;

@@ -40,11 +40,11 @@ struct Collector {
     console::OtlpReceiver receiver{*store, log, [] { return kWall; }};
     console::Queries queries{*store};
     console::Api api{queries, [] { return kWall; }, [] { return json::object(); }};
-    std::vector<console::HttpRoute> receives = receiver.routes();
-    std::vector<console::HttpRoute> answers = api.routes();
+    std::vector<httpd::HttpRoute> receives = receiver.routes();
+    std::vector<httpd::HttpRoute> answers = api.routes();
 
     json::object ask(const std::string& path) {
-        console::HttpRequest request;
+        httpd::HttpRequest request;
         request.method = "GET";
         request.path = path;
         const auto response = served(answers, request);
@@ -69,7 +69,7 @@ struct Collector {
     }
 };
 
-void check_response(const console::HttpResponse& response, std::uint64_t refused) {
+void check_response(const httpd::HttpResponse& response, std::uint64_t refused) {
     GRAPEVINE_ASSERT(response.status == 200 || response.status == 400, "stored, or no such request");
     if (response.status != 200) return;
     const auto said = otlp::decode_response(response.body);
@@ -82,7 +82,7 @@ void check_response(const console::HttpResponse& response, std::uint64_t refused
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     static Collector collector;
     if (size == 0) return 0;
-    console::HttpRequest request;
+    httpd::HttpRequest request;
     request.method = "POST";
     request.path = kPaths[data[0] % kPaths.size()];
     request.content_type = "application/x-protobuf";

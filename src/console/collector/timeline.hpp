@@ -41,7 +41,7 @@ public:
         std::uint64_t added = 0, repeated = 0, dropped = 0;
     };
 
-    // Of an earlier life, oldest first; `last_seq` is the newest number that was ever used.
+    // Of an earlier incarnation, oldest first; `last_seq` is the newest number that was ever used.
     void adopt(std::vector<TimelineEvent> events, std::uint64_t last_seq);
     // The event gets the next sequence number and the wall clock, unless it has a time.
     void add(TimelineEvent event, const Moment& at);

@@ -68,7 +68,7 @@ std::vector<AlertNotice> AlertNotices::look(const World& world, const Moment& at
     return out;
 }
 
-void AlertNotices::end(Standing standing, const Moment& at, std::vector<AlertNotice>& out) {
+void AlertNotices::end(OpenAlert standing, const Moment& at, std::vector<AlertNotice>& out) {
     if (standing.told) {
         standing.notice.event = AlertNotice::Event::ends;
         standing.notice.unix_ms = at.wall.unix_ms;

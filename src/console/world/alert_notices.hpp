@@ -45,15 +45,15 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:
-    struct Standing {
+    struct OpenAlert {
         AlertNotice notice;
         base::TimePoint due{};  // To be told.
         bool told = false;
     };
 
-    void end(Standing standing, const Moment& at, std::vector<AlertNotice>& out);
+    void end(OpenAlert standing, const Moment& at, std::vector<AlertNotice>& out);
 
-    std::map<std::string, Standing> standing_;                     // By the alert's key; at most World::kAlertsMax.
+    std::map<std::string, OpenAlert> standing_;                    // By the alert's key; at most World::kAlertsMax.
     std::deque<std::pair<base::TimePoint, std::string>> waiting_;  // In the order in which they are due.
     Version seen_ = 0;
 };

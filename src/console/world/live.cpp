@@ -18,7 +18,7 @@ std::string event_text(std::string_view event, Version id, const json::value& da
 
 }  // namespace
 
-void Live::on_open(HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
+void Live::on_open(httpd::HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
                    Effects& out) {
     tell(true, "", at, out);  // Whoever is here already gets what is due, so that all have the same from now on.
     beat_at_ = browsers_.empty() ? at.now + kAlive : beat_at_;

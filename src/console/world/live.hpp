@@ -23,9 +23,9 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "console/http/http_message.hpp"
 #include "console/world/world.hpp"
 #include "console/world/world_json.hpp"
+#include "io/http/server/http_message.hpp"
 
 namespace grapevine::console {
 
@@ -37,7 +37,7 @@ public:
         1536U * 1024U;  // Three seconds of 10,000 nodes of which 500 change in each.
 
     struct Push {
-        HttpExchange to;
+        httpd::HttpExchange to;
         std::string text;
     };
     using Effects = std::vector<Push>;
@@ -50,8 +50,9 @@ public:
     Live(const World& world, std::function<ConsoleFacts()> facts) : world_(world), facts_(std::move(facts)) {}
 
     // A browser that has `after`; nothing: it has none.
-    void on_open(HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at, Effects& out);
-    void on_close(HttpExchange browser) { browsers_.erase(browser); }
+    void on_open(httpd::HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
+                 Effects& out);
+    void on_close(httpd::HttpExchange browser) { browsers_.erase(browser); }
     // The world may have changed.
     void on_change(const Moment& at);
     void on_deadline(const Moment& at, Effects& out);
@@ -72,7 +73,7 @@ private:
 
     const World& world_;
     std::function<ConsoleFacts()> facts_;
-    std::map<HttpExchange, Overlay> browsers_;
+    std::map<httpd::HttpExchange, Overlay> browsers_;
     Version sent_ = 0;  // These four: what all browsers have.
     std::uint64_t sent_event_ = 0;
     std::uint64_t sent_sample_ = 0;

@@ -11,8 +11,8 @@ namespace {
 
 using namespace testing;
 
-constexpr HttpExchange kOne{1, 1};
-constexpr HttpExchange kTwo{2, 1};
+constexpr httpd::HttpExchange kOne{1, 1};
+constexpr httpd::HttpExchange kTwo{2, 1};
 
 class LiveTest : public ::testing::Test {
 protected:
@@ -30,7 +30,7 @@ protected:
         if (const auto due = live_.next_deadline(); due && *due <= at_.now) live_.on_deadline(at_, out);
         return out;
     }
-    Live::Effects open(HttpExchange browser, std::optional<Version> after, Overlay overlay = Overlay::told) {
+    Live::Effects open(httpd::HttpExchange browser, std::optional<Version> after, Overlay overlay = Overlay::told) {
         Live::Effects out;
         live_.on_open(browser, after, overlay, at_, out);
         return out;

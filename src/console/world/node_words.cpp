@@ -107,15 +107,15 @@ constexpr std::array<std::pair<std::string_view, Kind>, 13> kKinds{{{"joined", K
                                                                     {"neighbor_down", Kind::neighbor_down},
                                                                     {"mesh_appeared", Kind::mesh_appeared},
                                                                     {"mesh_gone", Kind::mesh_gone},
-                                                                    {"law_broken", Kind::law_broken},
-                                                                    {"law_kept", Kind::law_kept}}};
+                                                                    {"invariant_broken", Kind::invariant_broken},
+                                                                    {"invariant_kept", Kind::invariant_kept}}};
 
-std::string law_text(const json::object& object, Kind kind) {
-    const std::string law = io::string_member(object, "law").value_or("");
-    return kind == Kind::law_kept
-               ? "the law of '" + io::string_member(object, "kind").value_or("") + "' is kept again: " + law
+std::string invariant_text(const json::object& object, Kind kind) {
+    const std::string invariant = io::string_member(object, "invariant").value_or("");
+    return kind == Kind::invariant_kept
+               ? "the invariant of '" + io::string_member(object, "kind").value_or("") + "' is kept again: " + invariant
                : std::to_string(number(object, "alive")) + " '" + io::string_member(object, "kind").value_or("") +
-                     "', allowed " + std::to_string(number(object, "limit")) + ": " + law;
+                     "', allowed " + std::to_string(number(object, "limit")) + ": " + invariant;
 }
 
 }  // namespace
@@ -194,9 +194,9 @@ std::optional<MeshEvent> decode_event(const json::object& object) {
     MeshEvent out;
     out.kind = found->second;
     out.name = io::string_member(object, "name").value_or("");
-    if (out.kind == Kind::law_broken || out.kind == Kind::law_kept) {
+    if (out.kind == Kind::invariant_broken || out.kind == Kind::invariant_kept) {
         out.name = io::string_member(object, "kind").value_or("");
-        out.detail = law_text(object, out.kind);
+        out.detail = invariant_text(object, out.kind);
         return out;
     }
     if (out.kind == Kind::mesh_appeared || out.kind == Kind::mesh_gone) {

@@ -94,10 +94,11 @@ TEST(NodeWords, Events) {
     EXPECT_EQ(suspected->who, std::vector{id_of(8)});
     EXPECT_EQ(suspected->detail, "silent");
     EXPECT_EQ(event(R"({"event":"mesh_gone","mesh":"n"})")->detail, "n");
-    const auto law = event(R"({"event":"law_broken","kind":"timer","law":"64 a node","alive":65,"limit":64})");
-    ASSERT_TRUE(law);
-    EXPECT_EQ(law->name, "timer");
-    EXPECT_EQ(law->detail, "65 'timer', allowed 64: 64 a node");
+    const auto invariant =
+        event(R"({"event":"invariant_broken","kind":"timer","invariant":"64 a node","alive":65,"limit":64})");
+    ASSERT_TRUE(invariant);
+    EXPECT_EQ(invariant->name, "timer");
+    EXPECT_EQ(invariant->detail, "65 'timer', allowed 64: 64 a node");
     EXPECT_FALSE(event(R"({"event":"updated","id":")" + id + R"("})"));
     EXPECT_FALSE(event(R"({"event":"died","id":"x"})"));
     EXPECT_FALSE(event("{}"));

@@ -10,13 +10,13 @@ namespace {
 
 constexpr std::size_t kNamed = 2;  // Of several nodes that are down.
 
-struct Standing {
+struct Concern {
     std::string key;
     AlertRow row;
 };
 
 // The newest of the worst first.
-bool is_worse(const Standing& a, const Standing& b) {
+bool is_worse(const Concern& a, const Concern& b) {
     const Overall of_a = overall_of(a.row.severity);
     const Overall of_b = overall_of(b.row.severity);
     return of_a != of_b ? of_a < of_b : std::pair(b.row.since_unix_ms, a.key) < std::pair(a.row.since_unix_ms, b.key);
@@ -52,16 +52,16 @@ std::string words_of_unknown(const World& world) {
 }
 
 // Those that are down are told together: they often have one cause.
-std::string words_of(const World& world, const std::vector<Standing>& worst) {
+std::string words_of(const World& world, const std::vector<Concern>& worst) {
     const AlertRow& first = worst.front().row;
-    const auto alike = static_cast<std::size_t>(std::count_if(worst.begin(), worst.end(), [&](const Standing& other) {
+    const auto alike = static_cast<std::size_t>(std::count_if(worst.begin(), worst.end(), [&](const Concern& other) {
         return other.row.kind == first.kind && other.row.severity == first.severity;
     }));
     std::string out = first.text;
     if (first.kind == "node_dead" && alike > 1) {
         out = std::to_string(alike) + " nodes are down: ";
         std::size_t named = 0;
-        for (const Standing& one : worst)
+        for (const Concern& one : worst)
             if (one.row.kind == first.kind && one.row.severity == first.severity && named < kNamed)
                 out += (named++ == 0 ? "" : ", ") + name_of(world, one.row);
         out += alike > named ? " and " + std::to_string(alike - named) + " more" : "";
@@ -121,9 +121,9 @@ Overall overall_of(Severity severity) {
     return Overall::unknown;
 }
 
-Verdict verdict_of(const World& world) {
-    Verdict out;
-    std::vector<Standing> standing;
+Assessment verdict_of(const World& world) {
+    Assessment out;
+    std::vector<Concern> standing;
     world.alerts().each([&](const std::string& key, const AlertRow& row) {
         if (row.seen_unix_ms != 0)
             ++out.seen;

@@ -33,7 +33,7 @@ enum class Overall : std::uint8_t { critical, warning, unknown, info, well };
 std::string_view name(Overall overall);
 Overall overall_of(Severity severity);
 
-struct Verdict {
+struct Assessment {
     Overall overall = Overall::unknown;
     std::string text;
     std::string alert;                // The key of the alert that the text is about; empty: of none.
@@ -43,6 +43,6 @@ struct Verdict {
 // "1 node", "3 nodes".
 std::string counted(std::size_t count, const char* one, const char* many);
 // Costs the alerts that stand.
-Verdict verdict_of(const World& world);
+Assessment verdict_of(const World& world);
 
 }  // namespace grapevine::console

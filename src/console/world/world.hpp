@@ -18,9 +18,10 @@
 //     goes after kGoneShown, of one of which nothing is known after kUnknownShown.
 //  6. The timeline says once a life that a node joined, when its first digest comes: newcomers tell of everybody whom
 //     they learn of. Of nodes that are older than this console it says nothing.
-//  7. Versions begin at `first`, so that one of another life (which began earlier) is not mistaken for one of this.
+//  7. Versions begin at `first`, so that one of another incarnation (which began earlier) is not mistaken for one of
+//     this.
 //  8. An idle node says no new digest. So the load of one that can be asked is what it answers; for kAnswerFresh, a
-//     digest of the same life does not replace that.
+//     digest of the same incarnation does not replace that.
 //  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
 //     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
 //     A kFlowStep in which all messages of one direction arrived clears the failures of that direction.
@@ -162,7 +163,7 @@ private:
         std::string ended;  // How.
         bool end_was_asked = false;
         std::vector<Id> buried_by;              // Who accused it when it died.
-        std::uint64_t life = 0;                 // started_unix_ms of the last life whose beginning was told.
+        std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose beginning was told.
         std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
         std::deque<LoadPoint> loads;
         std::optional<base::TimePoint> answered;  // With its load.
@@ -220,7 +221,7 @@ private:
     // world_events.cpp
     void tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
     void apply(const MeshEvent& event, View& view, const Moment& at);
-    void tell_law(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
+    void tell_invariant(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
     // world_experiments.cpp
     [[nodiscard]] std::string id_named(const std::string& name) const;
     void end_fault(const Moment& at);

@@ -25,8 +25,8 @@ const char* word_of(Kind kind) {
         case Kind::neighbor_down: return "link_down";
         case Kind::mesh_appeared: return "mesh_appeared";
         case Kind::mesh_gone: return "mesh_gone";
-        case Kind::law_broken: return "law_broken";
-        case Kind::law_kept: return "law_kept";
+        case Kind::invariant_broken: return "invariant_broken";
+        case Kind::invariant_kept: return "invariant_kept";
     }
     return "";
 }
@@ -55,8 +55,8 @@ std::string shown(const std::string& name, const base::EndpointId& id) {
 void World::on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) {
     const auto it = views_.find(viewer);
     if (it == views_.end()) return;
-    if (event.kind == Kind::law_broken || event.kind == Kind::law_kept) {
-        tell_law(event, viewer, it->second, at);
+    if (event.kind == Kind::invariant_broken || event.kind == Kind::invariant_kept) {
+        tell_invariant(event, viewer, it->second, at);
         return;
     }
     tell(event, viewer, it->second, at);
@@ -186,15 +186,15 @@ void World::tell(const MeshEvent& event, const Id& viewer, const View& view, con
     timeline_.add_once(key, contrary, std::move(out), at);
 }
 
-void World::tell_law(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at) {
+void World::tell_invariant(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at) {
     const NodeRow* row = nodes_.find(viewer);
     const std::string label = shown(row != nullptr ? row->digest.name : std::string{}, viewer);
     const std::string subject = viewer.hex() + " " + event.name;
-    const bool broken = event.kind == Kind::law_broken;
+    const bool broken = event.kind == Kind::invariant_broken;
     if (broken)
-        set_alert("law_broken", subject, Severity::warning, label + ": " + event.detail, at);
+        set_alert("invariant_broken", subject, Severity::warning, label + ": " + event.detail, at);
     else
-        clear_alert("law_broken", subject);
+        clear_alert("invariant_broken", subject);
     timeline_.add({0, 0, word_of(event.kind), viewer.hex(), view.mesh, label + ": " + event.detail, {}}, at);
 }
 

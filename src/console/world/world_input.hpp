@@ -28,7 +28,7 @@ struct NeighborFact {
 // What a node uses now, by its own word.
 struct LoadFact {
     Load load;
-    std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this life.
+    std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this incarnation.
 };
 
 // Something that is wrong with a node, by its own word (docs/health.md).
@@ -54,14 +54,14 @@ struct MeshEvent {
         neighbor_down,
         mesh_appeared,
         mesh_gone,
-        law_broken,
-        law_kept
+        invariant_broken,
+        invariant_kept
     };
     Kind kind = Kind::joined;
-    base::EndpointId id{};  // Whom it is about; of laws and meshes nobody.
+    base::EndpointId id{};  // Whom it is about; of invariants and meshes nobody.
     std::string name;
     std::vector<base::EndpointId> who{};  // Accusers.
-    std::string detail{};                 // A reason, a law, a mesh.
+    std::string detail{};                 // A reason, an invariant, a mesh.
 };
 
 // A process of the supervisor's.

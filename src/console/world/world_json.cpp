@@ -67,7 +67,7 @@ json::object alert_json(const std::string& id, const AlertRow& row) {
 }
 
 json::object verdict_json(const World& world) {
-    const Verdict verdict = verdict_of(world);
+    const Assessment verdict = verdict_of(world);
     return {{"overall", name(verdict.overall)},
             {"text", text(verdict.text)},
             {"alert", verdict.alert.empty() ? json::value(nullptr) : json::value(text(verdict.alert))},

@@ -149,7 +149,7 @@ TEST_F(WorldTest, AProcessThatEndedSaysNothing) {
     ASSERT_NE(link(1, 2), nullptr) << "1 still says it";
     EXPECT_EQ(link(1, 2)->said_by, Ends::a);
     process(ProcessState::ready);
-    EXPECT_EQ(link(1, 2)->said_by, Ends::a) << "its digest is of its last life";
+    EXPECT_EQ(link(1, 2)->said_by, Ends::a) << "its digest is of its last incarnation";
     view(1, {row_of(1, 1, {2}), row_of(2, 2, {1})});
     EXPECT_EQ(link(1, 2)->said_by, Ends::both);
 }
@@ -250,7 +250,7 @@ TEST_F(WorldTest, OnlyALastingDisagreementIsASplit) {
     EXPECT_FALSE(world_.meshes().find("m")->split);
 }
 
-TEST_F(WorldTest, BudgetsAndLawsAndSourcesAlarm) {
+TEST_F(WorldTest, BudgetsAndInvariantsAndSourcesAlarm) {
     DirectoryRow row = row_of(2);
     row.digest.load = {501, 500, 10, 10};
     view(1, {row_of(1), row});
@@ -260,10 +260,10 @@ TEST_F(WorldTest, BudgetsAndLawsAndSourcesAlarm) {
     ++row.digest.sequence;
     view(1, {row_of(1), row});
     EXPECT_EQ(alert("cpu_budget:" + id_of(2).hex()), nullptr);
-    world_.on_event(id_of(1), {Kind::law_broken, {}, "timer", {}, "65 of 64"}, at_);
-    EXPECT_NE(alert("law_broken:" + id_of(1).hex() + " timer"), nullptr);
-    world_.on_event(id_of(1), {Kind::law_kept, {}, "timer", {}, "kept"}, at_);
-    EXPECT_EQ(alert("law_broken:" + id_of(1).hex() + " timer"), nullptr);
+    world_.on_event(id_of(1), {Kind::invariant_broken, {}, "timer", {}, "65 of 64"}, at_);
+    EXPECT_NE(alert("invariant_broken:" + id_of(1).hex() + " timer"), nullptr);
+    world_.on_event(id_of(1), {Kind::invariant_kept, {}, "timer", {}, "kept"}, at_);
+    EXPECT_EQ(alert("invariant_broken:" + id_of(1).hex() + " timer"), nullptr);
     world_.on_source("supervisor", SourceState::down, "gone", at_);
     EXPECT_EQ(alert("source_down:supervisor")->severity, Severity::unknown);
     world_.on_source("supervisor", SourceState::up, "here", at_);
@@ -307,7 +307,7 @@ TEST_F(WorldTest, DeltasAreWhatChanged) {
     const Version before = world_.version();
     EXPECT_TRUE(world_.reaches(before));
     EXPECT_FALSE(world_.reaches(before + 1));
-    EXPECT_FALSE(world_.reaches(999)) << "of another life";
+    EXPECT_FALSE(world_.reaches(999)) << "of another incarnation";
     view(1, {row_of(1), row_of(2), row_of(3)});
     EXPECT_EQ(world_.version(), before) << "nothing is new";
     view(1, {row_of(1), row_of(2, 2), row_of(3)});

@@ -91,7 +91,7 @@ struct LoadPoint {
     std::uint64_t unix_ms = 0;
     std::uint32_t cpu_millicores = 0;
     std::uint32_t memory_kib = 0;
-    std::uint64_t messages = 0;  // Sent and received, ever in its life.
+    std::uint64_t messages = 0;  // Sent and received, ever in its incarnation.
     std::uint64_t sent = 0;      // Those of them that it sent.
 };
 

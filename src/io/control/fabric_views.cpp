@@ -9,6 +9,7 @@
 
 #include "io/control/json.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/services.hpp"
 #include "wire/names.hpp"
 
 namespace grapevine::io {
@@ -81,7 +82,7 @@ json::object watched_row(const stack::DirectoryRow& row, const std::string& gate
 
 json::object source_object(const stack::WatchSource& source, base::TimePoint now) {
     return {{"mesh", source.mesh},
-            {"state", node::name(source.state)},
+            {"state", services::name(source.state)},
             {"gateway", source.gateway ? json::value(source.gateway->hex()) : json::value(nullptr)},
             {"text", source.text},
             {"since_ms", base::in_ms(now - source.since)}};
@@ -114,9 +115,9 @@ json::object mesh_object(const fabric::MeshRow& row) {
 std::string name_anywhere(const Host& host, const base::EndpointId& id) {
     const std::string known = host.stack().node().name_of(id);
     if (known != id.short_hex()) return known;
-    for (const fabric::CacheRow& row : host.stack().node().cache(host.now()))
+    for (const fabric::CacheRow& row : host.stack().services()->lookup.cache(host.now()))
         if (row.id == id) return row.member;
-    for (const fabric::MeshRow& row : host.stack().node().meshes(host.now())) {
+    for (const fabric::MeshRow& row : host.stack().services()->lookup.meshes(host.now())) {
         for (const fabric::Side& side : row.sides) {
             for (const wire::EndpointAddr& gateway : side.gateways)
                 if (gateway.id == id) return member_name(row.mesh, "gateway", id);
@@ -145,24 +146,25 @@ std::string encode_cache(const Host& host) {
     for (const stack::DirectoryRow& row : host.stack().node().directory(host.now()))
         rows.emplace_back(own_row(row));
     json::array failures;
-    for (const fabric::CacheRow& row : host.stack().node().cache(host.now()))
+    for (const fabric::CacheRow& row : host.stack().services()->lookup.cache(host.now()))
         if (row.id)
             rows.emplace_back(cached_row(host, row));
         else
             failures.emplace_back(failed_row(row));
     json::array watches;
-    for (const stack::WatchSource& source : host.stack().node().watch_sources()) {
+    for (const stack::WatchSource& source : host.stack().services()->watch.sources()) {
         watches.emplace_back(source_object(source, host.now()));
         const std::string gateway = source.gateway ? name_anywhere(host, *source.gateway) : "";
-        for (const stack::DirectoryRow& row : host.stack().node().watched(source.mesh, host.now()))
+        for (const stack::DirectoryRow& row : host.stack().services()->watch.watched(source.mesh, host.now()))
             rows.emplace_back(watched_row(row, gateway));
     }
-    return json::serialize(json::object{{"ok", true},
-                                        {"name", host.stack().node().own_name()},
-                                        {"rows", std::move(rows)},
-                                        {"failures", std::move(failures)},
-                                        {"meshes", array_of(host.stack().node().meshes(host.now()), mesh_object)},
-                                        {"watches", std::move(watches)}});
+    return json::serialize(
+        json::object{{"ok", true},
+                     {"name", host.stack().node().own_name()},
+                     {"rows", std::move(rows)},
+                     {"failures", std::move(failures)},
+                     {"meshes", array_of(host.stack().services()->lookup.meshes(host.now()), mesh_object)},
+                     {"watches", std::move(watches)}});
 }
 
 }  // namespace grapevine::io

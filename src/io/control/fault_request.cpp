@@ -163,7 +163,7 @@ std::string encode_begun(const ActiveFault& fault, const Host& host) {
     if (fault.spec.packets && !fault.spec.packets->peers.empty()) {
         row["ways"] = array_of(fault.spec.packets->peers, [&](const base::EndpointId& peer) {
             return json::object{{"id", peer.hex()},
-                                {"addrs", array_of(ways_to(host.stack(), peer, host.now()),
+                                {"addrs", array_of(paths_to(host.stack(), peer, host.now()),
                                                    [](const base::SocketAddr& addr) { return addr.text(); })}};
         });
     }

@@ -26,11 +26,11 @@ void put_issue(json::object& out, const HealthIssue& issue) {
 }
 
 std::string situation_text(const Host& host) {
-    switch (host.footing()) {
-        case stack::Footing::joining: return "looks for its mesh";
-        case stack::Footing::first: return "alone, waits for others";
-        case stack::Footing::alone: return "has no neighbour";
-        case stack::Footing::joined: break;
+    switch (host.join_state()) {
+        case stack::JoinState::joining: return "looks for its mesh";
+        case stack::JoinState::first: return "alone, waits for others";
+        case stack::JoinState::alone: return "has no neighbour";
+        case stack::JoinState::joined: break;
     }
     const std::size_t neighbors = host.stack().neighbors(host.now()).size();
     return std::to_string(neighbors) + (neighbors == 1 ? " neighbour" : " neighbours");
@@ -58,7 +58,7 @@ std::string lasted_text(base::Duration duration) {
 
 std::string_view health_state(const Host& host) {
     const auto worst = host.health().worst();
-    if (host.footing() == stack::Footing::joining && worst != telemetry::Severity::critical) return "joining";
+    if (host.join_state() == stack::JoinState::joining && worst != telemetry::Severity::critical) return "joining";
     return worst ? telemetry::name(*worst) : "healthy";
 }
 

@@ -35,16 +35,16 @@ Judged judged(const Host& host, const telemetry::Allowances& stack, const teleme
             host.stack().leak_limits().is_broken(kind) || host.leak_watch().leak_limits().is_broken(kind)};
 }
 
-json::object row(Kind kind, const telemetry::Count& count, const Judged& law, base::TimePoint now) {
+json::object row(Kind kind, const telemetry::Count& count, const Judged& invariant, base::TimePoint now) {
     json::object out;
     out["kind"] = telemetry::name(kind);
     put_tally(out, count.tally);
     out["oldest_ms"] = count.oldest ? json::value(json_ms(now - *count.oldest)) : json::value();
-    out["limit"] = law.allowed ? json::value(law.allowed->alive_max) : json::value();
-    const bool aged = law.allowed && law.allowed->age_max;
-    out["oldest_limit_ms"] = aged ? json::value(json_ms(*law.allowed->age_max)) : json::value();
-    out["law"] = telemetry::law(kind);
-    out["state"] = !law.allowed ? "none" : law.broken ? "broken" : "ok";
+    out["limit"] = invariant.allowed ? json::value(invariant.allowed->alive_max) : json::value();
+    const bool aged = invariant.allowed && invariant.allowed->age_max;
+    out["oldest_limit_ms"] = aged ? json::value(json_ms(*invariant.allowed->age_max)) : json::value();
+    out["invariant"] = telemetry::invariant(kind);
+    out["state"] = !invariant.allowed ? "none" : invariant.broken ? "broken" : "ok";
     return out;
 }
 
@@ -80,8 +80,9 @@ std::string encode_ledger(const Host& host) {
         {"ok", true},
         {"name", host.stack().node().own_name()},
         {"kinds", std::move(kinds)},
-        {"laws_broken", host.stack().leak_limits().broken() + host.leak_watch().leak_limits().broken()},
-        {"laws_broken_ever", host.stack().leak_limits().broken_ever() + host.leak_watch().leak_limits().broken_ever()},
+        {"invariants_broken", host.stack().leak_limits().broken() + host.leak_watch().leak_limits().broken()},
+        {"invariants_broken_ever",
+         host.stack().leak_limits().broken_ever() + host.leak_watch().leak_limits().broken_ever()},
         {"kernel", kernel_object()}});
 }
 

@@ -1,4 +1,4 @@
-// The ledger, its laws and the log's filter as a client of the control socket sees them.
+// The ledger, its invariants and the log's filter as a client of the control socket sees them.
 
 #include "io/control/ledger_view.hpp"
 
@@ -33,7 +33,7 @@ protected:
         return all;
     }
     std::uint64_t figure(const std::string& name) {
-        for (const stack::Figure& entry : host_->figures())
+        for (const stack::NamedCounter& entry : host_->named_counters())
             if (entry.name == name) return entry.value;
         return 999;
     }
@@ -82,7 +82,7 @@ TEST_F(LedgerViewTest, TheFilterIsShownAndSet) {
 }
 
 // Timers that nobody cancels, and streams that never end: both leaks are told to watchers and to the listener, logged
-// and counted, and told again when they have healed. Takes the laws' grace of 20 s of real time.
+// and counted, and told again when they have healed. Takes the invariants' grace of 20 s of real time.
 TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     auto client = *ControlClient::connect(temp_.path(), 1s);
     EXPECT_TRUE(ask(client, R"({"op":"watch"})").at("watching").as_bool());
@@ -99,20 +99,20 @@ TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
         const std::string line = next_line(client, 5s);
         const auto event = parse_json_object("event", line);
         ASSERT_TRUE(event.has_value()) << line;
-        if (string_member(*event, "event") == "law_broken") told[*string_member(*event, "kind")] = *event;
+        if (string_member(*event, "event") == "invariant_broken") told[*string_member(*event, "kind")] = *event;
     }
     EXPECT_GE(unsigned_member(told["timer"], "alive"), 200U);
     EXPECT_EQ(unsigned_member(told["timer"], "limit"), 64U);
     EXPECT_EQ(unsigned_member(told["stream"], "alive"), 50U);
-    EXPECT_EQ(figure("ledger.laws_broken"), 2U);
+    EXPECT_EQ(figure("ledger.invariants_broken"), 2U);
     auto second = *ControlClient::connect(temp_.path(), 1s);
     EXPECT_EQ(string_member(rows(second)["timer"], "state"), "broken");
     for (const TaskId timer : timers)
         runtime_.cancel(timer);
     streams.clear();
     EXPECT_TRUE(run_until(runtime_, [&] { return kept_ == 2; }, 60s));
-    EXPECT_EQ(figure("ledger.laws_broken"), 0U);
-    EXPECT_EQ(figure("ledger.laws_broken_ever"), 2U);
+    EXPECT_EQ(figure("ledger.invariants_broken"), 0U);
+    EXPECT_EQ(figure("ledger.invariants_broken_ever"), 2U);
     EXPECT_EQ(broken_, 2);
 }
 

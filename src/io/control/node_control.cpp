@@ -15,6 +15,7 @@
 #include "io/control/network_view.hpp"
 #include "io/control/node_views.hpp"
 #include "io/control/why_view.hpp"
+#include "stack/services.hpp"
 #include "wire/names.hpp"
 
 namespace grapevine::io {
@@ -68,7 +69,8 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                    [&](const RevokeRequest& wanted) { revoke(client, wanted); },
                    [&](const AdmissionRequest&) { server_->answer(client, encode_admission(host_)); },
                    [&](const TrustRequest& wanted) {
-                       answer_admission(client, host_.stack().trust(wanted.authority, host_.now()));
+                       answer_admission(client,
+                                        host_.stack().services()->admission.trust(wanted.authority, host_.now()));
                    },
                    [&](const DistrustRequest& wanted) { answer_admission(client, distrust(wanted)); },
                    [&](const ProduceRequest& wanted) { loads_.start_load(client, wanted); },
@@ -88,7 +90,8 @@ void NodeControl::ping(ClientId client, const std::string& name) {
     const auto peer = host_.stack().node().resolve(name);
     if (peer) return ping(client, name, *peer);
     if (const auto parts = wire::split_name(name); parts && parts->mesh != record_.mesh && !parts->digits.empty()) {
-        const fabric::QuestionId question = host_.stack().ask(name, host_.now() + kPingLookupMax, host_.now());
+        const fabric::QuestionId question =
+            host_.stack().services()->lookup.ask(name, host_.now() + kPingLookupMax, host_.now());
         questions_.emplace(question, PendingAnswer{client, name, host_.now(), true});
         return host_.touch();
     }
@@ -103,10 +106,10 @@ void NodeControl::ping(ClientId client, const std::string& name, const base::End
 }
 
 void NodeControl::ping_found(ClientId client, const std::string& name, const fabric::Outcome& outcome) {
-    if (outcome.verdict == fabric::Verdict::found && !outcome.candidates.empty())
+    if (outcome.verdict == fabric::LookupStatus::found && !outcome.candidates.empty())
         return ping(client, name, outcome.candidates.front().id);
     const bool is_absent =
-        outcome.verdict == fabric::Verdict::no_such_node || outcome.verdict == fabric::Verdict::unknown_mesh;
+        outcome.verdict == fabric::LookupStatus::no_such_node || outcome.verdict == fabric::LookupStatus::unknown_mesh;
     const std::string why = "node '" + name + "': the lookup in its mesh failed: " +
                             (outcome.text.empty() ? std::string(fabric::name(outcome.verdict)) : outcome.text);
     server_->answer(client,
@@ -122,7 +125,7 @@ void NodeControl::finish_ping(const stack::PingDone& done) {
 
 void NodeControl::deliver(ClientId client, delivery::Submission submission) {
     const std::string name = submission.target.name;
-    const auto id = host_.stack().submit(std::move(submission), host_.now());
+    const auto id = host_.stack().services()->delivery.submit(std::move(submission), host_.now());
     if (!id) {
         server_->answer(client, encode_control_error(delivery_error(id.error(), name)));
         return;
@@ -132,7 +135,7 @@ void NodeControl::deliver(ClientId client, delivery::Submission submission) {
 }
 
 void NodeControl::publish(ClientId client, const PublishRequest& wanted) {
-    const auto what = host_.stack().publish(wanted.content, host_.now());
+    const auto what = host_.stack().services()->publications.publish(wanted.content, host_.now());
     host_.touch();
     server_->answer(client, what ? encode_published(*what) : encode_control_error(publish_error(what.error())));
     if (!what || server_->watchers() == 0) return;
@@ -153,9 +156,9 @@ void NodeControl::answer_admission(ClientId client, const base::Status& done) {
 
 void NodeControl::admit(ClientId client, const AdmitRequest& wanted) {
     stack::Stack& stack = host_.stack();
-    answer_admission(client, wanted.authority
-                                 ? stack.set_admission(wanted.authority, wanted.ticket.envelope, host_.now())
-                                 : stack.take_ticket(wanted.ticket, host_.now()));
+    answer_admission(client, wanted.authority ? stack.services()->admission.set_admission(
+                                                    wanted.authority, wanted.ticket.envelope, host_.now())
+                                              : stack.services()->admission.take_ticket(wanted.ticket, host_.now()));
 }
 
 // A list that is older than the known one is no error: the answer shows which one counts.
@@ -165,8 +168,8 @@ void NodeControl::revoke(ClientId client, const RevokeRequest& wanted) {
 
 // To put out whoever was not given another ticket yet is rarely what is meant.
 base::Status NodeControl::distrust(const DistrustRequest& wanted) {
-    const std::vector<base::EndpointId> members = host_.stack().node().members_by(wanted.authority);
-    const std::optional<base::EndpointId> first = host_.stack().node().authority();
+    const std::vector<base::EndpointId> members = host_.stack().services()->admission.members_by(wanted.authority);
+    const std::optional<base::EndpointId> first = host_.stack().services()->admission.authority();
     if (!members.empty() && !wanted.force && first != wanted.authority) {
         constexpr std::size_t kNamed = 5;
         std::string names;
@@ -176,19 +179,19 @@ base::Status NodeControl::distrust(const DistrustRequest& wanted) {
                           " members show tickets of it and would be put out: " + names +
                           (members.size() > kNamed ? ", ..." : "") + "; force it, or give them others first");
     }
-    return host_.stack().distrust(wanted.authority, host_.now());
+    return host_.stack().services()->admission.distrust(wanted.authority, host_.now());
 }
 
 base::Status take_revocations(Host& host, std::string_view mesh, const wire::SignedRevocations& list) {
     const auto refuse = [](const std::string& why) { return base::fail("list of revocations: " + why); };
-    const node::AdmissionView before = host.stack().node().admission();
+    const services::AdmissionView before = host.stack().services()->admission.view();
     if (!before.authority) return refuse("this node's mesh is open");
     if (list.authority != *before.authority && list.authority != before.second_authority)
         return refuse("is of authority " + list.authority.short_hex() + ", not " + before.authority->short_hex());
     if (list.value.mesh != mesh)
         return refuse("is for mesh '" + list.value.mesh + "', not '" + std::string(mesh) + "'");
-    host.stack().take_revocations(list.envelope, host.now());
-    for (const base::Bytes& envelope : host.stack().node().admission().lists) {
+    host.stack().services()->admission.take_revocations(list.envelope, host.now());
+    for (const base::Bytes& envelope : host.stack().services()->admission.view().lists) {
         const auto known = wire::read_revocations(envelope);
         if (!known || known->authority != list.authority) continue;
         if (known->value.list_version > list.value.list_version || known->value == list.value) return {};
@@ -227,7 +230,8 @@ void NodeControl::finish_delivery(const delivery::Finished& finished) {
 }
 
 void NodeControl::resolve(ClientId client, const ResolveRequest& wanted) {
-    const fabric::QuestionId question = host_.stack().ask(wanted.name, host_.now() + wanted.deadline, host_.now());
+    const fabric::QuestionId question =
+        host_.stack().services()->lookup.ask(wanted.name, host_.now() + wanted.deadline, host_.now());
     questions_.emplace(question, PendingAnswer{client, wanted.name, host_.now()});
     host_.touch();
 }

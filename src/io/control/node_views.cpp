@@ -11,6 +11,7 @@
 #include "io/control/health_view.hpp"
 #include "io/control/json.hpp"
 #include "io/control/ledger_view.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::io {
 
@@ -132,14 +133,14 @@ void fill(json::object& out, const stack::MeshNeighborChanged& event, const stac
     out["name"] = stack.node().name_of(event.peer);
 }
 
-void fill_law(json::object& out, telemetry::Kind kind) {
+void fill_invariant(json::object& out, telemetry::Kind kind) {
     out["kind"] = telemetry::name(kind);
-    out["law"] = telemetry::law(kind);
+    out["invariant"] = telemetry::invariant(kind);
 }
 
 void fill(json::object& out, const stack::LimitExceeded& event, const stack::Stack&) {
-    out["event"] = "law_broken";
-    fill_law(out, event.kind);
+    out["event"] = "invariant_broken";
+    fill_invariant(out, event.kind);
     out["alive"] = event.alive;
     out["limit"] = event.allowed.alive_max;
     out["oldest_ms"] = json_ms(event.oldest);
@@ -147,8 +148,8 @@ void fill(json::object& out, const stack::LimitExceeded& event, const stack::Sta
 }
 
 void fill(json::object& out, const stack::LimitKept& event, const stack::Stack&) {
-    out["event"] = "law_kept";
-    fill_law(out, event.kind);
+    out["event"] = "invariant_kept";
+    fill_invariant(out, event.kind);
     out["broken_for_ms"] = json_ms(event.broken_for);
 }
 
@@ -210,7 +211,7 @@ bool fill_fabric(json::object& out, const stack::FabricReport& report) {
 void fill(json::object& out, const stack::WatchedChanged& event) {
     out["event"] = "watched";
     out["mesh"] = event.mesh;
-    out["change"] = node::name(event.change);
+    out["change"] = services::name(event.change);
     out["id"] = event.id.hex();
     out["name"] = event.name;
     out["accusers"] = ids_of(event.accusers);
@@ -219,7 +220,7 @@ void fill(json::object& out, const stack::WatchedChanged& event) {
 void fill(json::object& out, const stack::WatchSourceChanged& event) {
     out["event"] = "watch_source";
     out["mesh"] = event.source.mesh;
-    out["state"] = node::name(event.source.state);
+    out["state"] = services::name(event.source.state);
     out["gateway"] = event.source.gateway ? json::value(event.source.gateway->hex()) : json::value(nullptr);
     out["text"] = event.source.text;
 }
@@ -250,7 +251,7 @@ std::string encode_directory(const Host& host) {
 
 std::string encode_status(Host& host, const NodeRecord& record, const ControlServer& server, const NodeFaults* faults) {
     json::object figures;
-    for (const stack::Figure& figure : host.figures())
+    for (const stack::NamedCounter& figure : host.named_counters())
         figures[figure.name] = figure.value;
     const std::uint64_t now_ms = host.runtime().wall_now().unix_ms;
     return json::serialize(
@@ -283,13 +284,13 @@ std::string encode_log_level(const Log& log) {
 }
 
 std::string encode_admission(Host& host) {
-    const node::AdmissionView view = host.stack().node().admission();
+    const services::AdmissionView view = host.stack().services()->admission.view();
     json::object answer;
     answer["ok"] = true;
     answer["closed"] = view.authority.has_value();
     if (view.authority) {
         answer["authority"] = view.authority->hex();
-        answer["revocations"] = std::to_string(host.stack().node().revocations_version());
+        answer["revocations"] = std::to_string(host.stack().services()->admission.revocations_version());
         json::array lists;
         for (const base::Bytes& envelope : view.lists)
             if (const auto list = wire::read_revocations(envelope)) lists.emplace_back(wire::revocations_text(*list));

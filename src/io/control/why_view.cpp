@@ -234,7 +234,7 @@ json::object digest_object(const Host& host, const stack::DirectoryRow& row) {
             {"suspected_by", names_of(host, row.suspected_by)}};
 }
 
-void fill_story(json::object& out, const Host& host, const stack::History& history) {
+void fill_history(json::object& out, const Host& host, const stack::History& history) {
     if (history.known) out["known"] = known_object(host, *history.known);
     out["events"] = events_array(host, history);
     out["forgotten"] = history.forgotten;
@@ -289,7 +289,7 @@ std::string encode_why(const Host& host, const std::string& name) {
     answer["addresses"] =
         array_of(why.addresses, [&](const stack::WhyAddress& row) { return address_object(row, host.now()); });
     answer["fits"] = names_of(host, why.fits);
-    if (why.history) fill_story(answer, host, *why.history);
+    if (why.history) fill_history(answer, host, *why.history);
     return json::serialize(answer);
 }
 

@@ -92,7 +92,7 @@ void Discovery::on_event(const stack::Event& event) {
 
 // A seed is looked for while the node misses it.
 void Discovery::review_seeds() {
-    for (const paths::SeedStanding& seed : host_.stack().node().seeds())
+    for (const paths::SeedProgress& seed : host_.stack().node().seeds())
         if (seed.missed_since)
             lookup_.want(seed.addr.id, host_.now());
         else

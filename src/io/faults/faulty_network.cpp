@@ -10,7 +10,7 @@
 
 namespace grapevine::io {
 
-std::vector<base::SocketAddr> ways_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now) {
+std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now) {
     std::vector<base::SocketAddr> all;
     for (const paths::Candidate& known : stack.node().addresses(peer, now))
         if (const auto* direct = std::get_if<base::SocketAddr>(&known.addr)) all.push_back(*direct);
@@ -44,7 +44,7 @@ void FaultyNetwork::look() {
     const std::set<base::EndpointId> named = faults_.named_peers();
     if (named.empty()) return;
     for (const base::EndpointId& peer : named)
-        faults_.learn(peer, ways_to(stack_, peer, looked_at_));
+        faults_.learn(peer, paths_to(stack_, peer, looked_at_));
     // An address that a dead peer had may be that of another one by now: who answers there is certain.
     for (const stack::NeighborRow& neighbor : stack_.neighbors(looked_at_))
         if (!paths::is_relayed(neighbor.remote)) faults_.learn(neighbor.id, std::span(&neighbor.remote, 1));

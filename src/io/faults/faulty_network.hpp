@@ -15,7 +15,7 @@
 namespace grapevine::io {
 
 // Every direct address that is known to lead to a peer, also one in use that nobody has announced.
-std::vector<base::SocketAddr> ways_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now);
+std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now);
 
 class FaultyNetwork {
 public:

@@ -54,9 +54,9 @@ void PacketFaults::learn(const base::EndpointId& peer, std::span<const base::Soc
             ++counters_.dropped_places;
 }
 
-std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Way way, const Place& place, base::TimePoint now) {
+std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Direction way, const Place& place, base::TimePoint now) {
     const base::EndpointId* peer = place.relayed != nullptr ? place.relayed : owners_.find(place.addr);
-    const FaultDirection other = way == Way::in ? FaultDirection::out : FaultDirection::in;
+    const FaultDirection other = way == Direction::in ? FaultDirection::out : FaultDirection::in;
     std::vector<Rule*> found;
     for (auto& [id, rule] : rules_) {
         const std::vector<base::EndpointId>& peers = rule.what.peers;
@@ -69,13 +69,13 @@ std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Way way, const Place& p
     return found;
 }
 
-std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rules, Way way, const Place& place,
+std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rules, Direction way, const Place& place,
                                                   base::TimePoint now) {
-    const FaultDirection own = way == Way::in ? FaultDirection::in : FaultDirection::out;
+    const FaultDirection own = way == Direction::in ? FaultDirection::in : FaultDirection::out;
     base::Duration delay{};
     for (Rule* rule : rules) {
         const PacketRule& what = rule->what;
-        const bool is_stranger = way == Way::in && place.relayed == nullptr && !has_flow(place.addr, now);
+        const bool is_stranger = way == Direction::in && place.relayed == nullptr && !has_flow(place.addr, now);
         if (has_firewall(what) && is_stranger) return std::nullopt;
         if (what.direction != own && what.direction != FaultDirection::both) continue;
         if (what.loss > 0 && rule->rng.chance(what.loss)) return std::nullopt;
@@ -85,12 +85,12 @@ std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rule
 }
 
 template <typename Batch, typename Sink>
-void PacketFaults::pass(Way way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
+void PacketFaults::pass(Direction way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
                         const Sink& sink) {
     const Place place{batch.remote, relayed};
     const std::vector<Rule*> rules = rules_for(way, place, now);
     if (rules.empty()) return sink(batch);
-    const bool opens = way == Way::out && relayed == nullptr &&
+    const bool opens = way == Direction::out && relayed == nullptr &&
                        any_firewall(rules, [](const Rule* rule) -> const auto& { return rule->what; });
     const std::size_t segment = batch.segment_bytes == 0 ? batch.payload.size() : batch.segment_bytes;
     base::ByteView rest = batch.payload;
@@ -101,7 +101,7 @@ void PacketFaults::pass(Way way, const Batch& batch, const base::EndpointId* rel
         rest = rest.subspan(piece.payload.size());
         const auto delay = judge(rules, way, place, now);
         if (!delay) {
-            ++(way == Way::in ? counters_.dropped_in : counters_.dropped_out);
+            ++(way == Direction::in ? counters_.dropped_in : counters_.dropped_out);
             continue;
         }
         if (opens) note_flow(batch.remote, now);
@@ -115,12 +115,12 @@ void PacketFaults::pass(Way way, const Batch& batch, const base::EndpointId* rel
 
 void PacketFaults::receive(const quic::ReceivedDatagram& batch, const base::EndpointId* relayed, base::TimePoint now,
                            const ReceiveSink& sink) {
-    pass(Way::in, batch, relayed, now, sink);
+    pass(Direction::in, batch, relayed, now, sink);
 }
 
 void PacketFaults::send(const quic::Transmit& batch, const base::EndpointId* relayed, base::TimePoint now,
                         const SendSink& sink) {
-    pass(Way::out, batch, relayed, now, sink);
+    pass(Direction::out, batch, relayed, now, sink);
 }
 
 void PacketFaults::keep(Late late, base::TimePoint until) {
@@ -140,7 +140,7 @@ void PacketFaults::release(base::TimePoint now, const ReceiveSink& received, con
         due.insert(due.end(), waiting_.extract(it++));
     for (const auto& [until, late] : due) {
         waiting_bytes_ -= late.payload.size();
-        if (late.way == Way::in)
+        if (late.way == Direction::in)
             received({late.local, late.remote, late.ecn, late.payload, 0});
         else
             sent({late.local, late.remote, late.ecn, late.payload, 0});

@@ -96,7 +96,7 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:
-    enum class Way : std::uint8_t { in, out };
+    enum class Direction : std::uint8_t { in, out };
     struct Rule {
         PacketRule what;
         base::TimePoint since;
@@ -107,17 +107,18 @@ private:
         const base::EndpointId* relayed = nullptr;
     };
     struct Late {
-        Way way = Way::in;
+        Direction way = Direction::in;
         base::SocketAddr local, remote;
         quic::Ecn ecn = quic::Ecn::not_ect;
         base::Bytes payload;
     };
-    [[nodiscard]] std::vector<Rule*> rules_for(Way way, const Place& place, base::TimePoint now);
+    [[nodiscard]] std::vector<Rule*> rules_for(Direction way, const Place& place, base::TimePoint now);
     // Its delay; absent: it is lost.
-    std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Way way, const Place& place,
+    std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Direction way, const Place& place,
                                         base::TimePoint now);
     template <typename Batch, typename Sink>
-    void pass(Way way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now, const Sink& sink);
+    void pass(Direction way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
+              const Sink& sink);
     void keep(Late late, base::TimePoint until);
     void note_flow(const base::SocketAddr& to, base::TimePoint now);
     [[nodiscard]] bool has_flow(const base::SocketAddr& from, base::TimePoint now) const;

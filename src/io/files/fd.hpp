@@ -46,6 +46,8 @@ base::Error system_error(std::string_view subject, std::string_view action, int 
 // lower.
 inline constexpr unsigned kDescriptorsMin = 64;
 base::Status ensure_descriptors();
+// Raises the soft limit of open files to the hard one. For programs: the library leaves its process alone.
+void raise_descriptor_limit();
 
 // Writes all of `data` to a blocking descriptor; returns 0 or the errno.
 int write_fully(int fd, std::string_view data);

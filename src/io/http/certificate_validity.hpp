@@ -2,8 +2,8 @@
 
 // When an X.509 certificate is valid, and what people are told about that.
 //
-// A certificate is near its end in the last kCertificateWarning, or in the last quarter of its life if that is shorter.
-// ACME clients renew with a third of the life left, so a certificate that is renewed in time never gets there.
+// A certificate is near its end in the last kCertificateWarning, or in the last quarter of its lifetime if that is
+// shorter. ACME clients renew with a third of the life left, so a certificate that is renewed in time never gets there.
 
 #include <cstdint>
 #include <string>

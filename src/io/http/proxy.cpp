@@ -9,7 +9,7 @@
 #include "base/encoding.hpp"
 #include "base/socket_addr.hpp"
 #include "io/http/text.hpp"
-#include "relay/http_head.hpp"
+#include "wire/http_head.hpp"
 
 namespace grapevine::io {
 
@@ -160,7 +160,7 @@ std::string connect_request(const Proxy& proxy, std::string_view host, std::uint
 
 ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input) {
     using enum ConnectAnswer::State;
-    const auto head = relay::parse_http_head(input);
+    const auto head = wire::parse_http_head(input);
     const bool is_http = std::string_view("HTTP/").starts_with(input.substr(0, 5));
     if (!head || !is_http) return {refused, "does not answer as an HTTP proxy does"};
     if (!*head) return {};

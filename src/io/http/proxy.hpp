@@ -62,7 +62,7 @@ struct ConnectAnswer {
     State state = State::incomplete;
     std::string why{};  // To follow Proxy::text().
 };
-// `input` is all that the proxy has sent. After relay::kHttpHeadMax bytes the answer is never incomplete.
+// `input` is all that the proxy has sent. After wire::kHttpHeadMax bytes the answer is never incomplete.
 ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input);
 
 }  // namespace grapevine::io

@@ -9,7 +9,7 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "io/http/proxy.hpp"
-#include "relay/http_head.hpp"
+#include "wire/http_head.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace grapevine;
@@ -29,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             static_cast<void>(io::is_exempt(prefix + text, host, 443));
     for (const std::string& input : {text, "HTTP/1.1 " + text, "HTTP/1.1 4" + text + "\r\n\r\n"}) {
         const io::ConnectAnswer answer = io::read_connect_answer({}, input);
-        GRAPEVINE_ASSERT(answer.state != io::ConnectAnswer::State::incomplete || input.size() < relay::kHttpHeadMax,
+        GRAPEVINE_ASSERT(answer.state != io::ConnectAnswer::State::incomplete || input.size() < wire::kHttpHeadMax,
                          "the head is limited");
         GRAPEVINE_ASSERT(answer.why.find('\n') == std::string::npos, "the reason is one line");
     }

@@ -42,16 +42,16 @@ Fd open_again(int fd, int access) {
 
 void StreamWriter::choose_way() {
     struct stat info{};
-    way_ = Way::plain;
+    way_ = Mode::plain;
     if (::fstat(fd_, &info) != 0) return;
     if (S_ISSOCK(info.st_mode)) {
-        way_ = Way::socket;
+        way_ = Mode::socket;
         return;
     }
     const bool pipe = S_ISFIFO(info.st_mode);
     own_ = open_again(fd_, O_WRONLY);
     if (!own_.valid() && (pipe || ::isatty(fd_) == 1)) {
-        way_ = Way::shared;
+        way_ = Mode::shared;
         // A pipe is writable when PIPE_BUF bytes fit (pipe(7)); of a terminal nothing but one byte is certain.
         piece_ = pipe ? PIPE_BUF : 1;
     }
@@ -59,21 +59,21 @@ void StreamWriter::choose_way() {
 
 long StreamWriter::put(std::string_view data) const {
     switch (way_) {
-        case Way::socket: return ::send(fd_, data.data(), data.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-        case Way::shared:
+        case Mode::socket: return ::send(fd_, data.data(), data.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        case Mode::shared:
             if (!has_room(fd_)) {
                 errno = EAGAIN;
                 return -1;
             }
             return ::write(fd_, data.data(), std::min(data.size(), piece_));
-        case Way::unknown:
-        case Way::plain: break;
+        case Mode::unknown:
+        case Mode::plain: break;
     }
     return ::write(own_.valid() ? own_.get() : fd_, data.data(), data.size());
 }
 
 std::size_t StreamWriter::write(std::string_view data) {
-    if (way_ == Way::unknown) choose_way();
+    if (way_ == Mode::unknown) choose_way();
     error_ = 0;
     std::size_t taken = 0;
     while (taken < data.size()) {

@@ -46,13 +46,13 @@ public:
     void wait(base::Duration limit) const;
 
 private:
-    enum class Way : std::uint8_t { unknown, plain, socket, shared };
+    enum class Mode : std::uint8_t { unknown, plain, socket, shared };
     void choose_way();
     long put(std::string_view data) const;
 
     int fd_;
     Fd own_;
-    Way way_ = Way::unknown;
+    Mode way_ = Mode::unknown;
     std::size_t piece_ = 0;  // What surely fits where there is room at all; for Way::shared.
     int error_ = 0;
 };

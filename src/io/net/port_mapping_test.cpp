@@ -56,9 +56,9 @@ TEST_F(PortMappingTest, PcpMapsAndTheEndDeletes) {
         EXPECT_TRUE(home.is_forwarded(kPort));
         // So is a node that was killed and comes back with its port: the router still has its mapping, and wants the
         // same nonce.
-        MappedNode next_life;
-        next_life.expect_mapped_by("pcp");
-        next_life.mapping.reset();
+        MappedNode next_incarnation;
+        next_incarnation.expect_mapped_by("pcp");
+        next_incarnation.mapping.reset();
         EXPECT_TRUE(run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
     });
 }

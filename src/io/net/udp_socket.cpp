@@ -59,7 +59,7 @@ base::Result<base::SocketAddr> bound_addr(int fd, const base::SocketAddr& asked)
 UdpCounters& UdpCounters::operator+=(const UdpCounters& more) {
     using C = UdpCounters;
     for (auto member :
-         {&C::trains_sent, &C::datagrams_sent, &C::bytes_sent, &C::trains_received, &C::datagrams_received,
+         {&C::gso_batches_sent, &C::datagrams_sent, &C::bytes_sent, &C::gso_batches_received, &C::datagrams_received,
           &C::bytes_received, &C::reads, &C::sends, &C::deferred, &C::dropped_queue, &C::dropped_too_large,
           &C::dropped_unreachable, &C::dropped_kernel, &C::dropped_truncated, &C::unreachable_hints})
         this->*member += more.*member;
@@ -184,7 +184,7 @@ std::size_t UdpSocket::deliver(ReadBatch& batch, std::size_t count, const Receiv
         datagram.ecn = control.ecn;
         datagram.payload = base::ByteView(static_cast<const std::uint8_t*>(batch.vectors[i].iov_base), length);
         datagram.segment_bytes = control.segment_bytes < length ? control.segment_bytes : 0;
-        ++counters_.trains_received;
+        ++counters_.gso_batches_received;
         counters_.bytes_received += length;
         counters_.datagrams_received +=
             datagram.segment_bytes == 0 ? 1 : (length + datagram.segment_bytes - 1) / datagram.segment_bytes;
@@ -271,7 +271,7 @@ UdpSocket::Sent UdpSocket::try_send(const quic::Transmit& chunk) {
     for (int attempt = 0; attempt < 2; ++attempt) {
         ++counters_.sends;
         if (::sendmsg(fd_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
-            ++counters_.trains_sent;
+            ++counters_.gso_batches_sent;
             counters_.datagrams_sent += segments_of(chunk);
             counters_.bytes_sent += chunk.payload.size();
             return Sent::yes;

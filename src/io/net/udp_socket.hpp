@@ -27,8 +27,8 @@
 namespace grapevine::io {
 
 struct UdpCounters {
-    std::uint64_t trains_sent = 0, datagrams_sent = 0, bytes_sent = 0;
-    std::uint64_t trains_received = 0, datagrams_received = 0, bytes_received = 0;
+    std::uint64_t gso_batches_sent = 0, datagrams_sent = 0, bytes_sent = 0;
+    std::uint64_t gso_batches_received = 0, datagrams_received = 0, bytes_received = 0;
     std::uint64_t reads = 0, sends = 0;     // System calls.
     std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
     std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue, or that the device dropped.

@@ -121,7 +121,7 @@ TEST_P(UdpSocketFamilies, ATrainIsOneCallEachWay) {
     EXPECT_EQ(a->counters().datagrams_sent, 41U);
     EXPECT_EQ(joined(reader.batches), payload);
     EXPECT_EQ(b->counters().datagrams_received, 41U);
-    EXPECT_EQ(b->counters().trains_received, 1U);
+    EXPECT_EQ(b->counters().gso_batches_received, 1U);
     EXPECT_EQ(reader.batches[0].segment_bytes, 1200U);
     EXPECT_EQ(reader.batches[0].ecn, quic::Ecn::ect0);
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "paths/relay_addrs.hpp"
+#include "stack/services.hpp"
 
 namespace grapevine::io {
 
@@ -14,7 +15,7 @@ constexpr std::size_t kServedClientsMax = 4096;
 
 NodeRelays::NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                        std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
-                       Way way)
+                       RelayedPath way)
     : runtime_(runtime),
       key_(key),
       ledger_(ledger),
@@ -50,9 +51,11 @@ void NodeRelays::set_addrs(const std::vector<base::SocketAddr>& announced) {
 
 // Tickets expire and are revoked while their holders are connected.
 void NodeRelays::review_access() {
-    const auto authority = stack_.node().authority();
+    if (stack_.services() == nullptr) return;
+    const services::Admission& admission = stack_.services()->admission;
+    const auto authority = admission.authority();
     const auto minute = authority ? runtime_.now().time_since_epoch() / std::chrono::minutes(1) : 0;
-    const decltype(judged_by_) by{authority, stack_.node().revocations_version(), minute};
+    const decltype(judged_by_) by{authority, admission.revocations_version(), minute};
     if (std::exchange(judged_by_, by) == by) return;
     relay::RelayAccess access;
     if (authority)
@@ -112,10 +115,10 @@ void NodeRelays::on_discovery_at(const std::vector<base::SocketAddr>& addrs) {
 // Its connections notice by themselves, and it may have another relay.
 void NodeRelays::on_peer_gone(const wire::RelayUrl&, const base::EndpointId&) {}
 
-std::vector<stack::Figure> NodeRelays::figures() const {
+std::vector<stack::NamedCounter> NodeRelays::named_counters() const {
     const RelayLinksCounters links = links_ ? links_->counters() : RelayLinksCounters();
     const relay::RelayClientCounters& traffic = links.traffic;
-    std::vector<stack::Figure> all{
+    std::vector<stack::NamedCounter> all{
         {"relay.datagrams_sent", traffic.datagrams_sent}, {"relay.datagrams_received", traffic.datagrams_received},
         {"relay.bytes_sent", traffic.bytes_sent},         {"relay.bytes_received", traffic.bytes_received},
         {"relay.dropped_full", traffic.dropped_full},     {"relay.dropped_too_large", traffic.dropped_too_large},

@@ -27,13 +27,14 @@ namespace grapevine::io {
 
 class NodeRelays final : public RelayListener {
 public:
-    struct Way {
+    struct RelayedPath {
         std::function<void(const quic::ReceivedDatagram&)> received;  // Gives it to the stack.
         std::function<void()> came;                                   // Something was given to the stack.
     };
     // Runtime, ledger and stack outlive this object.
     NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
-               std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback, Way way);
+               std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
+               RelayedPath way);
 
     // `bound`: where the node's sockets are. Errors: as RelayHost::start.
     base::Status serve(const std::vector<base::SocketAddr>& bound);
@@ -52,7 +53,7 @@ public:
     }
     [[nodiscard]] std::vector<RelayRow> rows() const;
     // "relay.*": as a client, and of the relay that it serves.
-    [[nodiscard]] std::vector<stack::Figure> figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
     void on_relayed(const RelayedBatch& batch) override;
     void on_reached_at(const std::vector<wire::RelayUrl>& relays) override;
@@ -71,7 +72,7 @@ private:
     RelayTrust trust_;
     std::vector<wire::RelayUrl> candidates_;
     RelayLinksConfig config_;
-    Way way_;
+    RelayedPath way_;
     std::unique_ptr<RelayLinks> links_;
     std::unique_ptr<RelayHost> served_;
     std::vector<wire::RelayUrl> served_urls_;

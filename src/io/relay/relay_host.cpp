@@ -29,16 +29,10 @@ constexpr rlim_t kOtherDescriptors = 64 + kAcceptsMax;  // Besides those of clie
 constexpr base::Duration kAcceptPause = std::chrono::milliseconds(500);
 constexpr base::Duration kDeadlineSlack = std::chrono::milliseconds(500);
 
-// As many as are wanted, if the hard limit allows; returns what is left for clients.
-std::size_t raise_descriptors(std::size_t clients) {
+// How many of these clients the process's limit of open files leaves room for.
+std::size_t clients_that_fit(std::size_t clients) {
     rlimit limit{};
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return clients;
-    const rlim_t wanted = clients + kOtherDescriptors;
-    if (limit.rlim_cur < wanted) {
-        limit.rlim_cur = std::min(wanted, limit.rlim_max);
-        ::setrlimit(RLIMIT_NOFILE, &limit);
-        ::getrlimit(RLIMIT_NOFILE, &limit);
-    }
     return std::min<std::size_t>(clients, std::max(limit.rlim_cur, kOtherDescriptors + 1) - kOtherDescriptors);
 }
 
@@ -94,7 +88,7 @@ RelayHost::RelayHost(Runtime& runtime, RelayHostConfig config)
     : runtime_(runtime), config_(std::move(config)), server_(config_.server, seeded_rng()) {}
 
 base::Result<std::unique_ptr<RelayHost>> RelayHost::start(Runtime& runtime, RelayHostConfig config) {
-    config.server.clients_max = raise_descriptors(config.server.clients_max);
+    config.server.clients_max = clients_that_fit(config.server.clients_max);
     std::unique_ptr<RelayHost> host(new RelayHost(runtime, std::move(config)));
     if (const auto status = host->open(); !status) return tl::unexpected(status.error());
     return host;

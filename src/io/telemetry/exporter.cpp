@@ -165,7 +165,7 @@ void Exporter::finish() {
     });
 }
 
-void Exporter::add_lane_figures(std::vector<stack::Figure>& out) const {
+void Exporter::add_lane_figures(std::vector<stack::NamedCounter>& out) const {
     for (const ExportLane* lane : lanes_) {
         const ExportLaneCounters& counters = lane->counters();
         const std::string prefix = std::string("export.") + lane->name();
@@ -178,8 +178,8 @@ void Exporter::add_lane_figures(std::vector<stack::Figure>& out) const {
     }
 }
 
-std::vector<stack::Figure> Exporter::figures() const {
-    std::vector<stack::Figure> out;
+std::vector<stack::NamedCounter> Exporter::named_counters() const {
+    std::vector<stack::NamedCounter> out;
     add_lane_figures(out);
     ExportLaneCounters sum;
     std::uint64_t held = 0;

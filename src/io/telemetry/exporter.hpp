@@ -56,7 +56,7 @@ public:
     // "_rejected" (partial success), "_expired", "_stopping", "_superseded". Together: "export.batches_sent",
     // "export.batches_held" (now), "export.bytes_sent", "export.failed_status", "export.failed_timeout",
     // "export.failed_transport", "export.retries", "export.connections", "export.reconnects", "export.connected" (now).
-    [[nodiscard]] std::vector<stack::Figure> figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
 private:
     using Lane = std::unique_ptr<ExportLane>;
@@ -71,7 +71,7 @@ private:
     ExportBatch take_metrics();
     void on_records_flushed();
     void finish();
-    void add_lane_figures(std::vector<stack::Figure>& out) const;
+    void add_lane_figures(std::vector<stack::NamedCounter>& out) const;
 
     Runtime& runtime_;
     const ExportConfig config_;

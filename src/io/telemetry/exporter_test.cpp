@@ -96,7 +96,7 @@ protected:
         exporter_->poke();
     }
     std::uint64_t figure(const std::string& name) {
-        for (const stack::Figure& figure : exporter_->figures())
+        for (const stack::NamedCounter& figure : exporter_->named_counters())
             if (figure.name == "export." + name) return figure.value;
         ADD_FAILURE() << "no figure " << name;
         return 0;

@@ -13,15 +13,15 @@ struct CounterName {
 };
 
 constexpr CounterName kCounterNames[] = {
-    {"udp.trains_sent", &UdpCounters::trains_sent},
+    {"udp.gso_batches_sent", &UdpCounters::gso_batches_sent},
     {"udp.datagrams_sent", &UdpCounters::datagrams_sent},
     {"udp.bytes_sent", &UdpCounters::bytes_sent},
-    {"udp.trains_received", &UdpCounters::trains_received},
+    {"udp.gso_batches_received", &UdpCounters::gso_batches_received},
     {"udp.datagrams_received", &UdpCounters::datagrams_received},
     {"udp.bytes_received", &UdpCounters::bytes_received},
     {"udp.read_calls", &UdpCounters::reads},
     {"udp.send_calls", &UdpCounters::sends},
-    {"udp.trains_deferred", &UdpCounters::deferred},
+    {"udp.gso_batches_deferred", &UdpCounters::deferred},
     {"udp.dropped_queue", &UdpCounters::dropped_queue},
     {"udp.dropped_too_large", &UdpCounters::dropped_too_large},
     {"udp.dropped_unreachable", &UdpCounters::dropped_unreachable},
@@ -48,8 +48,8 @@ std::uint64_t us_of(base::Duration time) {
 
 }  // namespace
 
-std::vector<stack::Figure> Host::own_figures() const {
-    std::vector<stack::Figure> all;
+std::vector<stack::NamedCounter> Host::own_figures() const {
+    std::vector<stack::NamedCounter> all;
     const auto sum = [this](const auto& value_of) {
         std::uint64_t total = 0;
         for (const Socket& socket : sockets_)
@@ -72,14 +72,14 @@ std::vector<stack::Figure> Host::own_figures() const {
     all.push_back({"faults.dropped_waiting", fault_counters_.dropped_waiting});
     all.push_back({"faults.dropped_places", fault_counters_.dropped_places});
     all.push_back({"faults.delayed", fault_counters_.delayed});
-    for (stack::Figure& figure : relays_->figures())
+    for (stack::NamedCounter& figure : relays_->named_counters())
         all.push_back(std::move(figure));
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});
-    all.push_back({"ledger.laws_broken", stack_->leak_limits().broken() + leak_watch_.leak_limits().broken()});
-    all.push_back(
-        {"ledger.laws_broken_ever", stack_->leak_limits().broken_ever() + leak_watch_.leak_limits().broken_ever()});
+    all.push_back({"ledger.invariants_broken", stack_->leak_limits().broken() + leak_watch_.leak_limits().broken()});
+    all.push_back({"ledger.invariants_broken_ever",
+                   stack_->leak_limits().broken_ever() + leak_watch_.leak_limits().broken_ever()});
     all.push_back({"log.lines_suppressed", runtime_.log().suppressed()});
     all.push_back({"log.lines_lost", runtime_.log().lost()});
     const LoopLag& lag = runtime_.lag();
@@ -90,9 +90,9 @@ std::vector<stack::Figure> Host::own_figures() const {
     return all;
 }
 
-std::vector<stack::Figure> Host::figures() const {
-    std::vector<stack::Figure> all = own_figures();
-    const auto stack = stack_->figures();
+std::vector<stack::NamedCounter> Host::named_counters() const {
+    std::vector<stack::NamedCounter> all = own_figures();
+    const auto stack = stack_->named_counters();
     all.insert(all.end(), stack.begin(), stack.end());
     return all;
 }

@@ -1,7 +1,7 @@
 #pragma once
 
-// The laws of what a node's edge holds (timers, watches, clients) and of what its process holds (descriptors, sockets,
-// threads), beside those that the stack judges itself; and the issue that a broken law of either is.
+// The invariants of what a node's edge holds (timers, watches, clients) and of what its process holds (descriptors,
+// sockets, threads), beside those that the stack judges itself; and the issue that a broken invariant of either is.
 //
 // Judged in turns that the node has anyway. Only a breach that nobody knows of yet costs a timer.
 
@@ -50,7 +50,7 @@ private:
     std::optional<TaskId> timer_;
 };
 
-// A broken law is an issue until it is kept again; anything else is none.
+// A broken invariant is an issue until it is kept again; anything else is none.
 void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
 
 }  // namespace grapevine::io

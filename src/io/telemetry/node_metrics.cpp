@@ -30,8 +30,8 @@ void add_health(std::vector<telemetry::Metric>& all, const telemetry::HealthBoar
 
 std::vector<telemetry::Metric> collect_metrics(const Host& host, const NodeTelemetry& telemetry) {
     std::vector<telemetry::Metric> all = host.stack().metrics(host.now());
-    std::vector<stack::Figure> figures = host.own_figures();
-    for (auto& figure : telemetry.figures())
+    std::vector<stack::NamedCounter> figures = host.own_figures();
+    for (auto& figure : telemetry.named_counters())
         figures.push_back(std::move(figure));
     for (telemetry::Metric& metric : telemetry::metrics_of(figures))
         for (telemetry::Point& point : metric.points)

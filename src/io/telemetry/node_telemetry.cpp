@@ -62,9 +62,9 @@ void NodeTelemetry::stop(base::Duration limit, std::function<void()> done) {
         runtime_.defer(std::move(done));
 }
 
-std::vector<stack::Figure> NodeTelemetry::figures() const {
+std::vector<stack::NamedCounter> NodeTelemetry::named_counters() const {
     const telemetry::RecorderCounters& c = recorder_.counters();
-    std::vector<stack::Figure> all{
+    std::vector<stack::NamedCounter> all{
         {"telemetry.spans_recorded", c.spans_recorded},       {"telemetry.spans_dropped", c.spans_dropped},
         {"telemetry.spans_unsampled", c.spans_unsampled},     {"telemetry.spans_abandoned", c.spans_abandoned},
         {"telemetry.logs_recorded", c.logs_recorded},         {"telemetry.logs_dropped", c.logs_dropped},
@@ -72,7 +72,7 @@ std::vector<stack::Figure> NodeTelemetry::figures() const {
         {"telemetry.logs_waiting", recorder_.logs_waiting()}, {"telemetry.bytes_waiting", recorder_.bytes_waiting()},
     };
     if (exporter_)
-        for (auto& figure : exporter_->figures())
+        for (auto& figure : exporter_->named_counters())
             all.push_back(std::move(figure));
     return all;
 }

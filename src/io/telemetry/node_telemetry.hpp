@@ -37,7 +37,7 @@ public:
     void stop(base::Duration limit, std::function<void()> done);
 
     // "telemetry.spans_recorded" and so on, and the exporter's.
-    [[nodiscard]] std::vector<stack::Figure> figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
 private:
     Runtime& runtime_;

@@ -66,7 +66,7 @@ private:
 };
 
 // Connections that the program has beside its nodes, at most so many while this lives, each with a descriptor, a
-// socket, a watch and a timer: the laws of its nodes leave room for them (io/telemetry/leak_watch.hpp).
+// socket, a watch and a timer: the invariants of its nodes leave room for them (io/telemetry/leak_watch.hpp).
 class ConnectionRoom {
 public:
     explicit ConnectionRoom(std::uint64_t most);

@@ -97,11 +97,11 @@ TEST(ProcessLedger, CountsADescriptorAsWhatItIsFor) {
     EXPECT_EQ(alive(Kind::data_dir), before);
 }
 
-TEST(ProcessLedger, RoomForConnectionsIsLeftInTheLawsWhileItIsWanted) {
+TEST(ProcessLedger, RoomForConnectionsIsLeftInTheInvariantsWhileItIsWanted) {
     Runtime runtime;
     telemetry::Ledger node;
-    const LeakWatch laws(runtime, node, nullptr, [] {});
-    const auto allowed = [&laws](Kind kind) { return laws.allowances()[kind]->alive_max; };
+    const LeakWatch invariants(runtime, node, nullptr, [] {});
+    const auto allowed = [&invariants](Kind kind) { return invariants.allowances()[kind]->alive_max; };
     constexpr std::array kinds = {Kind::descriptor, Kind::socket, Kind::watch, Kind::timer};
     std::array<std::uint64_t, kinds.size()> before{};
     std::transform(kinds.begin(), kinds.end(), before.begin(), allowed);

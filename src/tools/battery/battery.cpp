@@ -6,8 +6,8 @@
 
 #include "base/encoding.hpp"
 #include "chaos/meanwhile.hpp"
+#include "cli/words.hpp"
 #include "command/mesh/mesh_options.hpp"
-#include "grapevine/node_main_words.hpp"
 
 namespace grapevine::apps {
 

@@ -10,7 +10,7 @@
 #include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "node/mesh_fabric.hpp"
+#include "services/lookup/mesh_fabric.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/chaos/arena.hpp"
 #include "tools/supervisor/supervisor_request.hpp"

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "stack/session_types.hpp"
 #include "tools/battery/battery.hpp"
+#include "transport/session_types.hpp"
 #include "wire/frame_splitter.hpp"
 
 namespace grapevine::apps {
@@ -125,7 +125,7 @@ base::Status check_unknown(Ground& ground, const Place& place) {
     if (!stream) return tl::unexpected(stream.error());
     const Visitor::Heard& heard = (*visitor)->heard(*stream);
     if (const auto over = (*visitor)->wait([&] { return heard.is_over() || !heard.bytes.empty(); }); !over) return over;
-    if (heard.reset != stack::kCloseRefused)
+    if (heard.reset != transport::kCloseRefused)
         return base::invalid(place.name + ": did not refuse a frame of an unknown kind");
     return (*visitor)->check();
 }

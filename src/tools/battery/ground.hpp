@@ -22,7 +22,7 @@
 #include "base/result.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 #include "tools/battery/visitor.hpp"
 #include "tools/chaos/process_cluster.hpp"
 

@@ -11,7 +11,7 @@
 #include "base/units.hpp"
 #include "chaos/truth.hpp"
 #include "command/shared/json_rows.hpp"
-#include "node/mesh_fabric.hpp"
+#include "services/lookup/mesh_fabric.hpp"
 #include "tools/battery/battery.hpp"
 
 namespace grapevine::apps {

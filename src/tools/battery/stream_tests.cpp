@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "command/shared/figures.hpp"
-#include "stack/byte_streams.hpp"
+#include "services/delivery/byte_streams.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/chaos/arena.hpp"
 
@@ -75,7 +75,7 @@ private:
         for (std::size_t i = 0; i < kFloodVisitors; ++i) {
             auto visitor = ground_.visit(place_);
             if (!visitor) return tl::unexpected(visitor.error());
-            for (std::size_t k = 0; k < stack::kByteStreamsOfPeer; ++k) {
+            for (std::size_t k = 0; k < services::kByteStreamsOfPeer; ++k) {
                 const auto stream = (*visitor)->open_bytes(place_.name);
                 if (!stream) return tl::unexpected(stream.error());
                 lanes_.push_back({visitor->get(), *stream});

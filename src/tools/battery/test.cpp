@@ -10,11 +10,11 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/units.hpp"
+#include "cli/json.hpp"
 #include "command/mesh/mesh_options.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/chaos/arena.hpp"
 #include "tools/chaos/run_events.hpp"

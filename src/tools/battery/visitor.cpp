@@ -10,7 +10,7 @@
 #include "base/encoding.hpp"
 #include "command/shared/figures.hpp"
 #include "io/files/fd.hpp"
-#include "stack/session_types.hpp"
+#include "transport/session_types.hpp"
 
 namespace grapevine::apps {
 
@@ -276,7 +276,7 @@ void Visitor::take(quic::Event& event) {
 // A visitor breaks no rule that costs it the session.
 void Visitor::take(const quic::CloseReason& reason) {
     const bool is_blamed =
-        reason.cause == quic::CloseCause::application_remote && reason.code == stack::kCloseViolation;
+        reason.cause == quic::CloseCause::application_remote && reason.code == transport::kCloseViolation;
     lost_ = base::Error{is_blamed ? base::ErrorCode::invalid : base::ErrorCode::failed,
                         host_.name + ": the connection ended: " + std::string(quic::name(reason.cause)) +
                             (reason.text.empty() ? "" : ", '" + base::printable(reason.text) + "'")};

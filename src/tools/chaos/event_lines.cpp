@@ -3,7 +3,7 @@
 #include <boost/json/array.hpp>
 
 #include "base/units.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "cli/json.hpp"
 
 namespace grapevine::apps {
 namespace {

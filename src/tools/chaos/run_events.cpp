@@ -6,9 +6,9 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 
 namespace grapevine::apps {
 namespace {

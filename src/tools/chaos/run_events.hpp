@@ -13,7 +13,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 #include "io/control/control.hpp"
 #include "tools/supervisor/experiment_request.hpp"
 

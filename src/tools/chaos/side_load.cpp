@@ -3,9 +3,9 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/words.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_words.hpp"
 #include "io/control/control.hpp"
 #include "io/control/json.hpp"
 

@@ -116,7 +116,7 @@ private:
         jobs_.run({item.json.begin(), item.json.end()}, item.environment, time_max_,
                   [done = std::move(done)](const Answer& answer) {
                       const std::string text(answer.payload.begin(), answer.payload.end());
-                      done(answer.verdict == Answer::Verdict::done ? "" : text.empty() ? "failed" : text);
+                      done(answer.verdict == Answer::Disposition::done ? "" : text.empty() ? "failed" : text);
                   });
     }
 

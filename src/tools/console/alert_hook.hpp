@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "cli/flags.hpp"
 #include "command/node/exec_jobs.hpp"
 #include "console/world/alert_notices.hpp"
-#include "grapevine/node_main_flags.hpp"
 #include "io/http/http_client.hpp"
 #include "io/loop/runtime.hpp"
 

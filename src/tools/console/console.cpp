@@ -15,12 +15,12 @@
 
 #include "base/ed25519.hpp"
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
+#include "cli/words.hpp"
 #include "command/mesh/mesh_options.hpp"
 #include "command/shared/programs.hpp"
 #include "console/console.hpp"
 #include "console/supervisor_socket.hpp"
-#include "grapevine/node_main_json.hpp"
-#include "grapevine/node_main_words.hpp"
 #include "io/files/admission_files.hpp"
 #include "io/files/files.hpp"
 #include "io/log/output.hpp"
@@ -51,15 +51,15 @@ struct ConsoleOptions {
 };
 
 // The pages beside the programs, as they are built and installed.
-console::StaticFiles pages_of(const cli::Parsed& parsed) {
+httpd::StaticFiles pages_of(const cli::Parsed& parsed) {
     const auto programs = program_dir();
     const std::filesystem::path directory =
         parsed.has("--assets") ? std::filesystem::path(parsed.text("--assets"))
                                : (programs ? *programs : std::filesystem::path()) / "../share/grapevine/console";
-    auto pages = console::StaticFiles::load(directory.lexically_normal());
+    auto pages = httpd::StaticFiles::load(directory.lexically_normal());
     return pages ? std::move(*pages)
-                 : console::StaticFiles::absent("the pages are not here: " + pages.error().message +
-                                                "; --assets DIR says where they are. The API under /api is served.");
+                 : httpd::StaticFiles::absent("the pages are not here: " + pages.error().message +
+                                              "; --assets DIR says where they are. The API under /api is served.");
 }
 
 base::Status read_admission(const cli::Parsed& parsed, NodeOptions& node) {
@@ -183,7 +183,7 @@ base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     out.supervisor = parsed.text("--up");
     out.config.collector = std::move(*collector);
     out.config.jaeger = std::move(*jaeger);
-    out.config.access = parsed.has("--read-only") ? console::Access::read_only : console::Access::full;
+    out.config.access = parsed.has("--read-only") ? httpd::Access::read_only : httpd::Access::full;
     out.config.token = std::move(*token);
     out.config.fabric = parsed.text("--fabric", "default");
     out.config.pages = pages_of(parsed);

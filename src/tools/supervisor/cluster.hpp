@@ -9,8 +9,8 @@
 //    others at once as soon as it is ready.
 // 2. A gateway enters the fabric likewise, by gateways of other meshes. Who waits for whom is decided by the order in
 //    which nodes were added, so that no two wait for each other.
-// 3. Seeds are chosen anew for each life: a node that comes again after the one that was its seed has moved finds its
-//    mesh.
+// 3. Seeds are chosen anew for each incarnation: a node that comes again after the one that was its seed has moved
+//    finds its mesh.
 // 4. Converged: every node that should run is ready, and its directory holds exactly the ids of its own mesh's running
 //    nodes; consoles, which only look, do not count. What ended or is wedged does not run, so that the others can agree
 //    without it. The time to converge is counted from the last change to the set of processes: a start, an end, a wedge

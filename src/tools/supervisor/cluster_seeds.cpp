@@ -6,7 +6,7 @@
 
 #include "command/mesh/mesh_options.hpp"
 #include "io/files/authority_file.hpp"
-#include "node/mesh_fabric.hpp"
+#include "services/lookup/mesh_fabric.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "wire/addr.hpp"
 

@@ -8,11 +8,11 @@
 
 #include <boost/json.hpp>
 
+#include "cli/json.hpp"
 #include "command/shared/event_words.hpp"
 #include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/json.hpp"
 #include "io/control/node_follower.hpp"
 #include "io/loop/runtime.hpp"

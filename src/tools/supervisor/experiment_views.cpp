@@ -8,7 +8,7 @@
 
 #include "base/units.hpp"
 #include "chaos/primitive.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "cli/json.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 
 namespace grapevine::apps {

@@ -10,9 +10,9 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "cli/words.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/text.hpp"
-#include "grapevine/node_main_words.hpp"
 #include "io/control/control_request.hpp"
 #include "io/control/json.hpp"
 #include "tools/supervisor/experiment_views.hpp"

@@ -148,7 +148,7 @@ private:
         std::set<base::EndpointId> guests_seen;
         for (const Member& member : members_) {
             if (knows_all(member, guests_seen)) ++status.whole;
-            if (member.core().overload(loop_.runtime().now())) ++status.overloaded;
+            if (member.core().health().overload(loop_.runtime().now())) ++status.overloaded;
         }
         guests_ = std::move(guests_seen);
         const bool is_whole = waiting_.empty() && status.whole == members_.size();

@@ -57,7 +57,7 @@ struct NodeSpec {
 };
 
 // Tickets by which a node enters its mesh and, a gateway, the fabric. They change from life to life: a port is of one
-// life only.
+// incarnation only.
 struct Seeds {
     std::vector<std::string> mesh;
     std::vector<std::string> fabric;

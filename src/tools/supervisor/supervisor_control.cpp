@@ -204,8 +204,8 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ActionReque
     for (const Child* child : *children) {
         const ChildId id = child->id;
         // One that waits to be started is in the life that is meant already.
-        const bool is_next_life = wanted.action == Action::restart && child->state != ChildState::waiting;
-        job.nodes.push_back({id, child->restarts + (is_next_life ? 1U : 0U)});
+        const bool is_next_incarnation = wanted.action == Action::restart && child->state != ChildState::waiting;
+        job.nodes.push_back({id, child->restarts + (is_next_incarnation ? 1U : 0U)});
         if (wanted.lasts == Lasts::while_connected) leases_.add(client, *child, wanted.action);
         switch (wanted.action) {
             case Action::kill: nodes.kill(id); break;

@@ -42,15 +42,15 @@ void SupervisorJobs::on_child(ChildId id) {
         settle(client);
 }
 
-SupervisorJobs::Verdict SupervisorJobs::judge(JobKind kind, const JobNode& node) const {
+SupervisorJobs::Progress SupervisorJobs::judge(JobKind kind, const JobNode& node) const {
     const Child* child = cluster_.nodes().find(node.id);
     if (kind == JobKind::end) {
         const bool over = child == nullptr || !child->alive() || child->restarts > node.restarts;
-        return over ? Verdict::done : Verdict::pending;
+        return over ? Progress::done : Progress::pending;
     }
-    if (child == nullptr || (!child->alive() && child->intent != Intent::restart)) return Verdict::failed;
+    if (child == nullptr || (!child->alive() && child->intent != Intent::restart)) return Progress::failed;
     const bool up = child->state == ChildState::ready || child->state == ChildState::wedged;
-    return up && child->restarts >= node.restarts ? Verdict::done : Verdict::pending;
+    return up && child->restarts >= node.restarts ? Progress::done : Progress::pending;
 }
 
 base::Error SupervisorJobs::failure(const JobNode& node) const {
@@ -70,9 +70,9 @@ void SupervisorJobs::settle(io::ClientId client) {
     std::optional<base::Error> error;
     for (const JobNode& node : job.nodes) {
         switch (judge(job.kind, node)) {
-            case Verdict::pending: return;
-            case Verdict::failed: error = error ? error : std::optional(failure(node)); break;
-            case Verdict::done: break;
+            case Progress::pending: return;
+            case Progress::failed: error = error ? error : std::optional(failure(node)); break;
+            case Progress::done: break;
         }
     }
     finish(client, error);
@@ -88,7 +88,7 @@ void SupervisorJobs::on_deadline(io::ClientId client) {
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(deadline_).count();
     for (const JobNode& node : job.nodes) {
         const Child* child = cluster_.nodes().find(node.id);
-        if (child != nullptr && judge(job.kind, node) == Verdict::pending && !error)
+        if (child != nullptr && judge(job.kind, node) == Progress::pending && !error)
             error = base::Error{base::ErrorCode::busy, label(*child) + late + std::to_string(seconds) + " s"};
     }
     finish(client, error);

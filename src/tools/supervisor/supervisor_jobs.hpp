@@ -52,13 +52,13 @@ public:
     [[nodiscard]] std::size_t size() const { return jobs_.size(); }
 
 private:
-    enum class Verdict : std::uint8_t { pending, done, failed };
+    enum class Progress : std::uint8_t { pending, done, failed };
     struct Waiting {
         Job job;
         io::TaskId deadline;
     };
 
-    [[nodiscard]] Verdict judge(JobKind kind, const JobNode& node) const;
+    [[nodiscard]] Progress judge(JobKind kind, const JobNode& node) const;
     [[nodiscard]] base::Error failure(const JobNode& node) const;
     [[nodiscard]] std::vector<const Child*> children_of(const Job& job) const;
     void settle(io::ClientId client);

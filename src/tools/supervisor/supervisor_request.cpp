@@ -8,7 +8,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "cli/json.hpp"
 #include "io/control/json.hpp"
 #include "io/control/request_reader.hpp"
 #include "wire/digest.hpp"

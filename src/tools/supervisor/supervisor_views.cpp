@@ -4,7 +4,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/units.hpp"
-#include "grapevine/node_main_json.hpp"
+#include "cli/json.hpp"
 #include "io/control/control_request.hpp"
 #include "io/control/control_view.hpp"
 

@@ -16,6 +16,7 @@
 #include "command/shared/programs.hpp"
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"
+#include "io/files/fd.hpp"
 #include "tools/program.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/console_child.hpp"
@@ -132,7 +133,7 @@ private:
     }
 
     // The gateway of the first mesh writes to the brokers of the second, or of its own if that is the only one. It
-    // begins with the first convergence, and goes on in the same gateway, or its next life.
+    // begins with the first convergence, and goes on in the same gateway, or its next incarnation.
     void start_load() {
         const Child* gateway = options_.produce > 0 ? cluster_.find_ready("mesh1", "gateway") : nullptr;
         if (gateway == nullptr || load_) return;
@@ -256,15 +257,6 @@ private:
     std::unique_ptr<SupervisorControl> control_;
 };
 
-// Five descriptors a node at most.
-void raise_descriptor_limit() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        ::setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
 int run_up(const cli::Parsed& parsed) {
     auto options = parse_up_options(parsed);
     if (!options) return cli::fail_with(options.error());
@@ -274,7 +266,7 @@ int run_up(const cli::Parsed& parsed) {
     if (!directory) return cli::fail_with(directory.error());
     options->cluster.programs = command->parent_path();
     options->cluster.root = directory->path();
-    raise_descriptor_limit();
+    io::raise_descriptor_limit();
     if (options->in_process) return run_in_process(*options);
     io::Runtime runtime;
     Up up(runtime, *options);

@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 
+#include <boost/json/serialize.hpp>
+
 #include "base/units.hpp"
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"

@@ -11,7 +11,7 @@
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
-#include "grapevine/node_main_flags.hpp"
+#include "cli/flags.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/in_process_plan.hpp"
 

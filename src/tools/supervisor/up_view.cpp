@@ -14,9 +14,9 @@
 
 #include "base/encoding.hpp"
 #include "base/units.hpp"
+#include "cli/flags.hpp"
+#include "cli/json.hpp"
 #include "command/shared/figures.hpp"
-#include "grapevine/node_main_flags.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 
 namespace grapevine::apps {

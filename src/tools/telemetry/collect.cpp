@@ -6,8 +6,8 @@
 
 #include <boost/json/object.hpp>
 
+#include "cli/json.hpp"
 #include "console/collector/collector.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/log/output.hpp"
 #include "io/loop/orphans.hpp"
 #include "tools/program.hpp"

@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cli/version.hpp"
 #include "grapevine/node_main_settings.hpp"
-#include "grapevine/node_main_version.hpp"
 #include "tools/telemetry/collector_query.hpp"
 
 namespace grapevine::apps {

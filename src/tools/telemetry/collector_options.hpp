@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "cli/flags.hpp"
 #include "console/collector/collector.hpp"
-#include "grapevine/node_main_flags.hpp"
 
 namespace grapevine::apps {
 

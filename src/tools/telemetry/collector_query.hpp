@@ -8,8 +8,8 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "cli/flags.hpp"
 #include "command/shared/query.hpp"
-#include "grapevine/node_main_flags.hpp"
 
 namespace grapevine::apps {
 

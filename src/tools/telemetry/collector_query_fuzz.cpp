@@ -10,7 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
-#include "console/http/http_target.hpp"
+#include "io/http/server/http_target.hpp"
 #include "tools/telemetry/collector_query.hpp"
 
 using namespace grapevine;
@@ -34,8 +34,8 @@ void check_parts(const std::string& text) {
     std::string request = "/api/traces/" + apps::path_segment(text);
     apps::append_parameter(request, "name", text);
     apps::append_parameter(request, "node", text);
-    const auto read = console::HttpTarget::parse(request);
-    if (text.empty() || text.find('\0') != std::string::npos || request.size() > console::HttpTarget::kBytesMax) return;
+    const auto read = httpd::HttpTarget::parse(request);
+    if (text.empty() || text.find('\0') != std::string::npos || request.size() > httpd::HttpTarget::kBytesMax) return;
     GRAPEVINE_ASSERT(read && read->path == "/api/traces/" + text, "a segment is read again");
     GRAPEVINE_ASSERT(read->parameters.size() == 2 && read->parameters[0].first == "name", "so are parameters");
     GRAPEVINE_ASSERT(read->parameters[0].second == text && read->parameters[1].second == text, "with their values");

@@ -260,7 +260,7 @@ std::vector<TopLine> text_page(TopModel& model, const TopSize& size, std::size_t
 }  // namespace
 
 TopLine event_line(const console::TimelineEvent& event, const console::Moment& at, std::size_t columns) {
-    const Look look = event.kind == "died" || event.kind == "law_broken"                             ? Look::bad
+    const Look look = event.kind == "died" || event.kind == "invariant_broken"                       ? Look::bad
                       : event.kind == "suspected" || event.kind == "ended" || event.kind == "wedged" ? Look::warn
                                                                                                      : Look::plain;
     return line_of_parts({{clock_of(event.unix_ms, at), Look::dim, 1}, {event.text, look, 0, Room::flexible}}, columns);

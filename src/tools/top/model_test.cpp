@@ -201,7 +201,7 @@ TEST_F(TopModelTest, RatesAreThoseBetweenTwoDigests) {
     EXPECT_EQ(model_.rows()[0]->sent_per_s, 5.0);
     EXPECT_EQ(model_.rows()[0]->received_per_s, 0.5);
     later.digest.sequence = 3;
-    later.digest.started_unix_ms = 7;  // Another life counts anew.
+    later.digest.started_unix_ms = 7;  // Another incarnation counts anew.
     later.digest.messages_sent = 60;
     pass(std::chrono::seconds(1));
     later.digest.heard = at_.now;

@@ -63,7 +63,7 @@ public:
     [[nodiscard]] std::vector<Link> links_of(const base::EndpointId& id) const;
     // The name of the node with this id in hexadecimal, else the beginning of the id.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
-    [[nodiscard]] const console::Verdict& verdict() const { return verdict_; }
+    [[nodiscard]] const console::Assessment& verdict() const { return verdict_; }
 
 private:
     void take_node(const base::EndpointId& id, const console::NodeRow& row);
@@ -78,7 +78,7 @@ private:
     std::map<std::string, console::MeshRow> meshes_;
     std::map<std::string, console::SourceRow> sources_;
     std::vector<TopAlert> alerts_;
-    console::Verdict verdict_;
+    console::Assessment verdict_;
     std::deque<console::TimelineEvent> events_;
 };
 

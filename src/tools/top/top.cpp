@@ -10,12 +10,12 @@
 
 #include <boost/json/object.hpp>
 
+#include "cli/json.hpp"
 #include "command/shared/terminal.hpp"
 #include "console/supervisor_socket.hpp"
 #include "console/world/feed.hpp"
 #include "console/world/world.hpp"
 #include "console/world/world_json.hpp"
-#include "grapevine/node_main_json.hpp"
 #include "io/control/node_registry.hpp"
 #include "io/control/supervisor_registry.hpp"
 #include "io/loop/runtime.hpp"

@@ -218,7 +218,7 @@ export interface LedgerKind {
   oldest_ms: number | null;
   limit: number | null;
   oldest_limit_ms: number | null;
-  law: string;
+  invariant: string;
   state: string;
 }
 

@@ -66,7 +66,7 @@ export class History {
   }
 
   // Messages a second over the last half minute that is told of; null while that is not known. A counter that went back
-  // is a new life of the node.
+  // is a new incarnation of the node.
   rate(id: string, what: 'messages' | 'sent' = 'messages', now = performance.now()): number | null {
     const list = this.of(id);
     const last = list[list.length - 1];

@@ -33,7 +33,7 @@ export function Ledger({ ledger }: { ledger: NonNullable<Detail['ledger']> }): R
             name: 'Within it',
             cell: (each) =>
               each.state === 'broken' ? (
-                <span className="badge tone-bad">✕ no: {each.law}</span>
+                <span className="badge tone-bad">✕ no: {each.invariant}</span>
               ) : each.state === 'ok' ? (
                 'yes'
               ) : (

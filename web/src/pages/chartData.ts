@@ -44,7 +44,7 @@ export function rateSinceStart(
   return start > 0 && at > start && at - start <= SAME_US ? (value * 1e6) / (at - start) : undefined;
 }
 
-// Points as [µs, value]; of what only grows, its growth a second. Where it went back a new life began: nothing is said
+// Points as [µs, value]; of what only grows, its growth a second. Where it went back a new incarnation began: nothing is said
 // of that step.
 export function pointsOf(series: MetricSeries, kind: string, monotonic: boolean): [number, number][] {
   const history = [...series.history];

@@ -1,0 +1,1 @@
+grapevine_layer(services_admission DEPENDS services_common)

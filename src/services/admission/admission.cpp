@@ -1,0 +1,382 @@
+#include "services/admission/admission.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "admission/calendar.hpp"
+#include "base/overloaded.hpp"
+
+namespace grapevine::services {
+
+using base::Overloaded;
+
+namespace {
+
+constexpr base::RateLimit kDenialsTold{1, 16};  // Lines of a log; whoever knocks often must not fill it.
+constexpr std::size_t kDenialsKept = 64;
+constexpr base::Duration kDenialToldAgain = std::chrono::minutes(10);
+
+bool is_goodbye(const wire::TopicMessage& message) {
+    const auto* membership = std::get_if<wire::MembershipMessage>(&message);
+    return membership != nullptr && std::holds_alternative<wire::Disconnect>(*membership);
+}
+
+}  // namespace
+
+Admission::Admission(const node::Context& context, node::Overlay& overlay, std::function<void(AdmissionReport)> report)
+    : kernel_(context.kernel),
+      work_(context.work),
+      config_(context.config),
+      directory_(context.directory),
+      overlay_(overlay),
+      report_(std::move(report)),
+      state_(context.key.id(), context.config),
+      wanted_(context.work, [this](admission::Effects& effects) { carry_out(effects); }) {
+    overlay.set_gate(*this);
+}
+
+MeshAdmission& Admission::present() {
+    state_.at(kernel_.now());
+    return state_;
+}
+
+MeshAdmission::Entry Admission::entry_of(const base::EndpointId& peer) const {
+    return directory_.find(peer) != nullptr ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
+}
+
+// The topics of services, such as the backbone, judge their messages themselves.
+bool Admission::is_closed_topic(const base::TopicId& topic) const {
+    if (!state_.closed() || overlay_.is_reserved(topic)) return false;
+    return topic == overlay_.mesh_topic() || !state_.is_open(topic.hex());
+}
+
+std::vector<base::TopicId> Admission::closed_topics() const {
+    std::vector<base::TopicId> topics = overlay_.gossip().topics();
+    std::erase_if(topics, [&](const base::TopicId& topic) { return !is_closed_topic(topic); });
+    return topics;
+}
+
+bool Admission::may_receive(const base::EndpointId& from, const base::TopicId& topic,
+                            const wire::TopicMessage& message) {
+    if (!is_closed_topic(topic)) return true;
+    if (state_.is_member(from)) {
+        acquaint(from);  // It has judged this node, or it would not speak.
+        return true;
+    }
+    state_.count_stranger();
+    const std::string where = topic == overlay_.mesh_topic() ? "the mesh's topic" : "topic " + topic.short_hex();
+    on_denied(from, from.short_hex() + " speaks on " + where + " and is not admitted", kernel_.now());
+    // What overtakes its sender's hello is lost, and no reason to cut it off.
+    if (state_.is_introducing(from)) return false;
+    if (!overlay_.gossip().wants(from))
+        work_.tell(node::AbandonPeer{from, node::Abandonment::not_admitted});
+    else if (!is_goodbye(message))  // The link stays for another topic; it has to say hello anew.
+        work_.tell(node::SendMessage{{from}, topic, wire::MembershipMessage{wire::Disconnect{false, false}}});
+    return false;
+}
+
+void Admission::hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
+                          const wire::TopicMessage& message) {
+    if (!is_closed_topic(topic)) return;
+    const auto strangers =
+        std::stable_partition(to.begin(), to.end(), [&](const auto& peer) { return state_.is_acquainted(peer); });
+    for (auto peer = strangers; peer != to.end(); ++peer)
+        say_to_stranger(*peer, topic, message);
+    to.erase(strangers, to.end());
+}
+
+void Admission::say_to_stranger(const base::EndpointId& to, const base::TopicId& topic,
+                                const wire::TopicMessage& message) {
+    // What other topics have to say still waits, and the goodbye must not overtake what this one has said.
+    if (is_goodbye(message) && closed_topics().size() <= 1) return state_.give_up(to);
+    if (is_goodbye(message) && !state_.is_introducing(to)) return;
+    if (state_.hold(to, {topic, message}) == MeshAdmission::Hold::begins) overlay_.introduce(to);
+}
+
+void Admission::on_link_gone(const base::EndpointId& peer) {
+    if (!state_.closed()) return;
+    state_.forget(peer);
+    state_.release_unused(peer, entry_of(peer));
+}
+
+void Admission::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work& work) {
+    state_.session_began(peer.id, peer.standing);
+    if (!state_.closed() || peer.standing != node::PeerRole::member) return;
+    acquaint(peer.id);
+    for (const auto* list : state_.lists())
+        work.tell(node::BeginExchange{work.next_exchange(), peer.id, wire::Revocations{list->envelope}, node::Last::yes,
+                                      node::SessionChoice::existing});
+}
+
+void Admission::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
+    state_.session_ended(peer, standing);
+    if (!overlay_.gossip().wants(peer)) on_link_gone(peer);
+}
+
+void Admission::on_directory_changed(const directory::Effects& changes) {
+    for (const directory::Effect& change : changes)
+        if (const auto* removed = std::get_if<directory::EntryRemoved>(&change))
+            state_.release_unused(removed->id, MeshAdmission::Entry::absent);
+}
+
+// A node that is refused may try for ever: the same is told again rarely.
+void Admission::on_denied(const base::EndpointId& peer, std::string_view why, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto known = denials_.find(peer);
+    if (known != denials_.end() && known->second.why == why && kernel_.now() - known->second.told < kDenialToldAgain)
+        return;
+    if (!denials_told_.take(kDenialsTold, kernel_.now())) return;
+    if (known == denials_.end() && denials_.size() >= kDenialsKept)
+        denials_.erase(std::min_element(denials_.begin(), denials_.end(),
+                                        [](const auto& a, const auto& b) { return a.second.told < b.second.told; }));
+    denials_[peer] = {std::string(why), kernel_.now()};
+    report_(AdmissionNews{AdmissionEvent::denied, peer, std::string(why)});
+}
+
+void Admission::acquaint(const base::EndpointId& peer) {
+    if (!state_.is_member(peer)) return;
+    for (auto& held : state_.acquaint(peer))
+        work_.tell(node::SendMessage{{peer}, held.topic, std::move(held.message)});
+}
+
+void Admission::on_introduced(const base::EndpointId& peer, const std::string& error) {
+    if (error.empty()) return acquaint(peer);
+    if (!state_.is_introducing(peer)) return;
+    state_.count_failed();
+    state_.give_up(peer);
+    overlay_.fail_joins(closed_topics(), peer, error);
+}
+
+std::optional<node::Terms> Admission::terms(const wire::MeshFrame& frame) const {
+    if (!std::holds_alternative<wire::Revocations>(frame)) return std::nullopt;
+    return node::Terms{admission::FrameClass::revocations};
+}
+
+void Admission::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
+                         node::Work& work) {
+    ++lists_received_;
+    work.tell(node::EndExchange{exchange});
+    const bool is_newcomer = directory_.sync_source(from.id) == directory::Source::bootstrap;
+    on_revocations(is_newcomer ? ListSource::newcomers_session : ListSource::session,
+                   std::get<wire::Revocations>(frame).envelope);
+}
+
+// A list that is new here is new to this part of the mesh, too, and said to it; unless it came from the topic, where it
+// is on its way, or to a newcomer, whom the mesh tells what it knows.
+void Admission::on_revocations(ListSource source, base::ByteView envelope) {
+    admission::Effects effects;
+    state_.on_revocations(envelope, effects);
+    const bool changed = std::any_of(effects.begin(), effects.end(), [](const admission::Effect& effect) {
+        return std::holds_alternative<admission::RevocationsChanged>(effect);
+    });
+    const base::Bytes list(envelope.begin(), envelope.end());
+    if (changed && (source == ListSource::session || source == ListSource::here)) kernel_.broadcast_to_mesh(list);
+    // A revoked neighbour gets the list whole: it would have no time to ask for it.
+    for (const admission::Effect& effect : effects) {
+        const auto* revoked = std::get_if<admission::Revoked>(&effect);
+        if (revoked == nullptr) continue;
+        for (const admission::Holder& holder : revoked->holders)
+            if (std::ranges::count(kernel_.mesh_neighbors(), holder.id) > 0)
+                overlay_.send_whole(holder.id, overlay_.mesh_topic(), list, wire::ScopeKind::swarm);
+    }
+    std::ranges::move(effects, std::back_inserter<admission::Effects>(wanted_));
+}
+
+void Admission::carry_out(admission::Effects& effects) {
+    for (auto& effect : effects)
+        std::visit(Overloaded{
+                       [&](admission::RevocationsChanged& e) { report_(RevocationsLearned{std::move(e.envelope)}); },
+                       [&](const admission::RevocationsRefused& e) {
+                           on_denied(directory_.self(),
+                                     "list of revocations: " + std::string(admission::name(e.refusal)), kernel_.now());
+                       },
+                       [&](const admission::Revoked& e) {
+                           for (const auto& holder : e.holders)
+                               put_out(holder, "its ticket is revoked");
+                       },
+                       [&](const admission::GrantExpired& e) { put_out(e.holder, "its ticket has expired"); },
+                       [&](const admission::GrantWithdrawn& e) {
+                           put_out(e.holder, "by the new policy: " + std::string(admission::name(e.cause)));
+                       },
+                       [&](const admission::OwnTicketEnds& e) {
+                           report_(AdmissionNews{AdmissionEvent::ticket_ends, directory_.self(),
+                                                 "own ticket: expires " + admission::utc_text(e.expires_unix_s)});
+                       },
+                       [&](const admission::OwnTicketLost& e) {
+                           const bool revoked = e.cause == admission::Cause::revoked;
+                           report_(AdmissionNews{revoked ? AdmissionEvent::own_revoked : AdmissionEvent::own_expired,
+                                                 directory_.self(),
+                                                 "own ticket: " + std::string(admission::name(e.cause)) +
+                                                     "; others refuse this node until it has a new one"});
+                       },
+                   },
+                   effect);
+}
+
+// The gatekeeper has forgotten the holder already.
+void Admission::put_out(const admission::Holder& holder, std::string_view why) {
+    state_.count_put_out();
+    report_(AdmissionNews{AdmissionEvent::put_out, holder.id, std::string(why)});
+    work_.tell(node::CloseSessions{holder.id});
+    if (holder.use == admission::Use::member) cut_off(holder.id);
+}
+
+// No entry, no place in any closed topic, no link.
+void Admission::cut_off(const base::EndpointId& peer) {
+    state_.give_up(peer);
+    overlay_.expel(closed_topics(), peer);
+    on_link_gone(peer);
+    if (!overlay_.gossip().wants(peer)) return work_.tell(node::AbandonPeer{peer, node::Abandonment::not_admitted});
+    // The link stays for another topic; that this one is over, the peer would not notice.
+    work_.tell(
+        node::SendMessage{{peer}, overlay_.mesh_topic(), wire::MembershipMessage{wire::Disconnect{false, false}}});
+    work_.tell(node::FinishTopic{peer, overlay_.mesh_topic()});
+}
+
+// Of the mesh that this node is in.
+base::Status Admission::set_policy(admission::Policy policy) {
+    const admission::Policy before = state_.gatekeeper().policy();
+    const bool was_closed = state_.closed();
+    if (auto set = state_.set_policy(std::move(policy), kernel_.now(), wanted_); !set) return set;
+    const admission::Policy& after = state_.gatekeeper().policy();
+    if (after.authority != before.authority || after.second_authority != before.second_authority)
+        report_(AuthoritiesChanged{after.authority, after.second_authority});
+    if (after.own_ticket != before.own_ticket) report_(TicketReplaced{after.own_ticket});
+    overlay_.set_ticket(state_.own_ticket());
+    if (!was_closed && state_.closed()) put_out_unadmitted();
+    kernel_.run_queued();  // The listeners may ask the directory.
+    for (const auto& listener : listeners_)
+        listener();
+    return {};
+}
+
+base::Status Admission::take_ticket(const wire::SignedTicket& ticket, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    admission::Policy policy = state_.gatekeeper().policy();
+    if (ticket.value.mesh != policy.mesh) {
+        if (auto taken = state_.set_visit(ticket, kernel_.now()); !taken) return taken;
+        report_(TicketReplaced{ticket.envelope});
+        return {};
+    }
+    if (!policy.authority)
+        return base::invalid("ticket: this node's mesh is open; name the authority that is to close it");
+    if (ticket.authority == policy.second_authority) std::swap(policy.authority, policy.second_authority);
+    policy.own_ticket = ticket.envelope;
+    return set_policy(std::move(policy));
+}
+
+base::Status Admission::trust(const base::EndpointId& authority, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    admission::Policy policy = state_.gatekeeper().policy();
+    if (!policy.authority) return base::invalid("authority: this node's mesh is open");
+    if (state_.gatekeeper().trusts(authority)) return {};
+    if (policy.second_authority)
+        return base::fail(base::ErrorCode::exhausted, "authority: this node trusts " + policy.authority->short_hex() +
+                                                          " and " + policy.second_authority->short_hex() +
+                                                          " already; let it distrust one of them first");
+    policy.second_authority = authority;
+    return set_policy(std::move(policy));
+}
+
+base::Status Admission::distrust(const base::EndpointId& authority, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    admission::Policy policy = state_.gatekeeper().policy();
+    if (!policy.authority) return base::invalid("authority: this node's mesh is open");
+    if (!state_.gatekeeper().trusts(authority)) return {};
+    if (authority == policy.authority)
+        return base::invalid("authority: " + authority.short_hex() +
+                             " signed this node's own ticket; give it one of the other authority first");
+    policy.second_authority.reset();
+    return set_policy(std::move(policy));
+}
+
+// A refusal in another mesh is the outcome of a lookup. Only one in the own mesh is news of this node's admission.
+void Admission::on_refused(const base::EndpointId& peer, std::string_view text) {
+    const auto& seeds = config_.seeds;
+    const bool of_mesh = state_.is_introducing(peer) || directory_.find(peer) != nullptr ||
+                         std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });
+    if (of_mesh && refusals_told_.take(kDenialsTold, kernel_.now()))
+        report_(AdmissionNews{AdmissionEvent::refused, peer, std::string(text)});
+}
+
+// Where an open mesh becomes a closed one: nobody was asked so far.
+void Admission::put_out_unadmitted() {
+    std::vector<base::EndpointId> denied;
+    for (const auto& [id, entry] : directory_.entries())
+        if (id != directory_.self() && !state_.admits(id, entry.digest(), kernel_.now())) denied.push_back(id);
+    for (const base::TopicId& topic : closed_topics())
+        for (const auto& peer : overlay_.gossip().find(topic)->membership().active())
+            if (state_.is_member(peer))
+                (void)state_.acquaint(peer);
+            else if (std::find(denied.begin(), denied.end(), peer) == denied.end())
+                denied.push_back(peer);
+    work_.tell(node::CloseSessions{});
+    for (const auto& peer : denied) {
+        state_.count_put_out();
+        cut_off(peer);
+    }
+}
+
+node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller) {
+    node::Judgement judgement = state_.greet(peer, hello, caller, kernel_.now());
+    if (judgement.standing != node::PeerRole::outsider) state_.learn_mesh(peer, hello.mesh);
+    return judgement;
+}
+
+void Admission::take_revocations(base::ByteView envelope, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    on_revocations(ListSource::here, envelope);
+}
+
+std::uint64_t Admission::revocations_version() const {
+    const auto* list = state_.revocations();
+    return list == nullptr ? 0 : list->value.list_version;
+}
+
+base::Status Admission::set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
+                                      base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    return set_policy(state_.policy(authority, std::move(ticket)));
+}
+
+std::vector<base::EndpointId> Admission::members_by(const base::EndpointId& authority) const {
+    std::vector<base::EndpointId> members;
+    for (const auto& holder : state_.gatekeeper().admitted_by(authority))
+        if (holder.use == admission::Use::member) members.push_back(holder.id);
+    return members;
+}
+
+void Admission::add_counters(std::vector<node::NamedCounter>& figures) const {
+    figures.push_back({"mesh.revocations_received", lists_received_});
+    const auto& keeper = state_.gatekeeper().counters();
+    for (std::size_t i = 0; i < admission::kCauses; ++i) {
+        const auto cause = static_cast<admission::Cause>(i);
+        figures.push_back({"admission.denied." + std::string(admission::name(cause)), keeper.denied[i]});
+    }
+    for (std::size_t i = 0; i < admission::kListRefusals; ++i) {
+        const auto refusal = static_cast<admission::ListRefusal>(i);
+        figures.push_back({"admission.list_refused." + std::string(admission::name(refusal)), keeper.lists_refused[i]});
+    }
+    const auto& own = state_.counters();
+    for (std::size_t i = 0; i < admission::kCauses; ++i) {
+        const auto cause = static_cast<admission::Cause>(i);
+        figures.push_back({"admission.foreign_denied." + std::string(admission::name(cause)), own.foreign_denied[i]});
+    }
+    node::append(figures, "admission.",
+                 {{"granted", keeper.granted},
+                  {"lists_accepted", keeper.lists_accepted},
+                  {"revoked", keeper.revoked},
+                  {"expired", keeper.expired},
+                  {"withdrawn", keeper.withdrawn},
+                  {"members", state_.gatekeeper().holders().size(admission::Use::member)},
+                  {"visitors", state_.gatekeeper().holders().size(admission::Use::visitor)},
+                  {"put_out", own.put_out},
+                  {"strangers", own.strangers},
+                  {"introductions", own.introductions},
+                  {"introductions_failed", own.introductions_failed},
+                  {"held_dropped", own.held_dropped}});
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,148 @@
+#pragma once
+
+// The admission service: keeps a closed mesh closed. It judges hellos, digests and gossip for the kernel, spreads lists
+// of revocations, and puts out whoever is not admitted any more. mesh_admission.hpp has the rules.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/token_bucket.hpp"
+#include "node/kernel.hpp"
+#include "services/admission/mesh_admission.hpp"
+#include "services/common/credentials.hpp"
+#include "wire/admission.hpp"
+
+namespace grapevine::services {
+
+class Admission final : public node::Service, public Credentials, private node::Gate {
+public:
+    Admission(const node::Context& context, node::Overlay& overlay, std::function<void(AdmissionReport)> report);
+
+    // Replaces the authority and this node's ticket. An absent authority opens the mesh. Whom the new policy does not
+    // admit is put out. Errors: the ticket is unusable; nothing changes then.
+    base::Status set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
+                               base::TimePoint now);
+    // A ticket for this node: for its own mesh, or for one to visit. Errors: it does not hold, or the own mesh is open.
+    base::Status take_ticket(const wire::SignedTicket& ticket, base::TimePoint now);
+    // To change the mesh's authority. Errors: an open mesh, a third authority; to distrust who signed the own ticket.
+    base::Status trust(const base::EndpointId& authority, base::TimePoint now);
+    base::Status distrust(const base::EndpointId& authority, base::TimePoint now);
+    // The list counts if it is newer than the known one.
+    void take_revocations(base::ByteView envelope, base::TimePoint now);
+    // Somebody was turned away. Reported at a limited rate.
+    void on_denied(const base::EndpointId& peer, std::string_view why, base::TimePoint now);
+
+    [[nodiscard]] AdmissionView view() const { return state_.view(); }
+    // Of the list of the first authority; 0: none.
+    [[nodiscard]] std::uint64_t revocations_version() const;
+    // The members that distrust() would put out.
+    [[nodiscard]] std::vector<base::EndpointId> members_by(const base::EndpointId& authority) const;
+    // What our hello to the peer shows; empty: nothing.
+    [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer) const {
+        return state_.ticket_for(peer, entry_of(peer));
+    }
+    // Null: the peer is not known to be of another mesh.
+    [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const { return state_.mesh_of(peer); }
+    // Whether the peer may connect to a protocol of the application.
+    [[nodiscard]] bool admits_to_protocol(const base::EndpointId& peer, std::string_view alpn) const {
+        return state_.is_open(alpn) || state_.is_guest(peer);
+    }
+    // Whether it may use the relay that this node serves, as a member or by one of these tickets. The error is for it.
+    [[nodiscard]] base::Status admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                               base::TimePoint now) {
+        return state_.examine_guest(peer, tickets, now);
+    }
+
+    // Credentials.
+    [[nodiscard]] std::optional<base::EndpointId> authority() const override {
+        return state_.gatekeeper().policy().authority;
+    }
+    [[nodiscard]] const base::Bytes& own_ticket() const override { return state_.own_ticket(); }
+    void on_change(std::function<void()> listener) override { listeners_.push_back(std::move(listener)); }
+    [[nodiscard]] bool is_member(const base::EndpointId& peer) const override { return state_.is_member(peer); }
+    [[nodiscard]] bool is_guest(const base::EndpointId& peer) const override { return state_.is_guest(peer); }
+    bool admits_author(const base::EndpointId& author, std::string_view type, base::ByteView ticket) override {
+        return state_.admits_author(author, type, ticket, entry_of(author), kernel_.now());
+    }
+    fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
+                                     const base::EndpointId& authority) override {
+        return present().admits_foreign(author, digest, authority);
+    }
+    fabric::Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
+                              base::ByteView ticket) override {
+        return present().speaker(signer, mesh, authority, ticket);
+    }
+    fabric::Admission member(const wire::Statement& digest, const base::EndpointId& authority) override {
+        return present().member(digest, authority);
+    }
+    [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const override {
+        return state_.authority_of_visit(mesh);
+    }
+    void learn_mesh(const base::EndpointId& peer, std::string_view mesh) override { state_.learn_mesh(peer, mesh); }
+
+private:
+    enum class ListSource : std::uint8_t { topic, newcomers_session, session, here };
+    struct Denial {
+        std::string why;
+        base::TimePoint told;
+    };
+
+    // Service.
+    void on_start() override { state_.start(kernel_.now(), wanted_); }
+    void on_deadline(base::Now now, node::Work&) override { state_.on_deadline(now, wanted_); }
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return state_.next_deadline(); }
+    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
+    void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
+    void on_refused(const base::EndpointId& peer, std::string_view text) override;
+    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  node::Work& work) override;
+    void on_directory_changed(const directory::Effects& changes) override;
+    [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override { return kind == wire::kRevocationListKind; }
+    void on_gossip(const broadcast::Deliver& message) override { on_revocations(ListSource::topic, message.content); }
+
+    // Gate.
+    bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {
+        return state_.admits(author, digest, now);
+    }
+    [[nodiscard]] bool is_closed() const override { return state_.closed(); }
+    node::Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller) override;
+    bool may_receive(const base::EndpointId& from, const base::TopicId& topic,
+                     const wire::TopicMessage& message) override;
+    void hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
+                   const wire::TopicMessage& message) override;
+    void on_introduced(const base::EndpointId& peer, const std::string& error) override;
+    void on_link_gone(const base::EndpointId& peer) override;
+
+    [[nodiscard]] MeshAdmission& present();
+    [[nodiscard]] MeshAdmission::Entry entry_of(const base::EndpointId& peer) const;
+    [[nodiscard]] bool is_closed_topic(const base::TopicId& topic) const;
+    [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // That this node is in.
+    void say_to_stranger(const base::EndpointId& to, const base::TopicId& topic, const wire::TopicMessage& message);
+    void acquaint(const base::EndpointId& peer);
+    void on_revocations(ListSource source, base::ByteView envelope);
+    void carry_out(admission::Effects& effects);
+    base::Status set_policy(admission::Policy policy);
+    void put_out(const admission::Holder& holder, std::string_view why);
+    void put_out_unadmitted();
+    void cut_off(const base::EndpointId& peer);
+
+    node::Kernel& kernel_;
+    node::Work& work_;
+    const node::MeshConfig& config_;
+    const directory::Directory& directory_;
+    node::Overlay& overlay_;
+    std::function<void(AdmissionReport)> report_;
+    MeshAdmission state_;
+    node::Outputs<admission::Effects> wanted_;
+    std::vector<std::function<void()>> listeners_;
+    std::map<base::EndpointId, Denial> denials_;  // The last ones; at most kDenialsKept.
+    base::TokenBucket denials_told_, refusals_told_;
+    std::uint64_t lists_received_ = 0;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,41 @@
+#pragma once
+
+// What the admission service offers to other services: who is admitted, and what this node shows of itself.
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "fabric/fabric_types.hpp"
+#include "wire/digest.hpp"
+
+namespace grapevine::services {
+
+class Credentials : public fabric::Admits {
+public:
+    // Absent: the mesh is open, and everybody counts as a member.
+    [[nodiscard]] virtual std::optional<base::EndpointId> authority() const = 0;
+    [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
+    // `listener` is called after either has changed.
+    virtual void on_change(std::function<void()> listener) = 0;
+
+    [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
+    // A member, or an admitted visitor from another mesh.
+    [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
+    // Whether the author of a signed message is a member, or would be by this ticket.
+    [[nodiscard]] virtual bool admits_author(const base::EndpointId& author, std::string_view type,
+                                             base::ByteView ticket) = 0;
+
+    // Other meshes. Whether `authority` has admitted the author of this digest, whose signature was checked.
+    [[nodiscard]] virtual fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
+                                                           const base::EndpointId& authority) = 0;
+    // Who has signed this node's ticket for that mesh, if it has one.
+    [[nodiscard]] virtual std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const = 0;
+    // Decides which ticket the peer is shown.
+    virtual void learn_mesh(const base::EndpointId& peer, std::string_view mesh) = 0;
+};
+
+}  // namespace grapevine::services

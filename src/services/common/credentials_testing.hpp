@@ -1,0 +1,34 @@
+#pragma once
+
+// The credentials of an open mesh, for tests of services that need no admission service.
+
+#include "services/common/credentials.hpp"
+
+namespace grapevine::services {
+
+class OpenCredentials final : public Credentials {
+public:
+    [[nodiscard]] std::optional<base::EndpointId> authority() const override { return std::nullopt; }
+    [[nodiscard]] const base::Bytes& own_ticket() const override { return none_; }
+    void on_change(std::function<void()>) override {}
+    [[nodiscard]] bool is_member(const base::EndpointId&) const override { return true; }
+    [[nodiscard]] bool is_guest(const base::EndpointId&) const override { return true; }
+    bool admits_author(const base::EndpointId&, std::string_view, base::ByteView) override { return true; }
+    fabric::Admission admits_foreign(const base::EndpointId&, const wire::Digest&, const base::EndpointId&) override {
+        return fabric::Admission::admitted;
+    }
+    fabric::Admission speaker(const base::EndpointId&, std::string_view, const base::EndpointId&,
+                              base::ByteView) override {
+        return fabric::Admission::admitted;
+    }
+    fabric::Admission member(const wire::Statement&, const base::EndpointId&) override {
+        return fabric::Admission::admitted;
+    }
+    [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view) const override { return {}; }
+    void learn_mesh(const base::EndpointId&, std::string_view) override {}
+
+private:
+    base::Bytes none_;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,33 @@
+#pragma once
+
+// What the lookup service offers to other services: where the nodes of other meshes are.
+
+#include <functional>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "fabric/backbone.hpp"
+#include "fabric/question.hpp"
+
+namespace grapevine::services {
+
+// As long as the resolver waits for a gateway of the own mesh.
+inline constexpr base::Duration kLookupMax = std::chrono::seconds(5);
+
+class Lookups {
+public:
+    using OnDone = std::function<void(const fabric::Outcome&)>;
+    enum class Traced : std::uint8_t { no, yes };
+
+    // `done` is called once, in a later step, within kLookupMax. Whoever was found can be dialled.
+    virtual void find(std::string_view name, Traced traced, OnDone done) = 0;
+    // The peer does not answer where it was found: the cache forgets it.
+    virtual void forget(const base::EndpointId& peer) = 0;
+    [[nodiscard]] virtual const fabric::Backbone& backbone() const = 0;
+    virtual void on_backbone_change(std::function<void(const fabric::Effects&)> listener) = 0;
+
+protected:
+    ~Lookups() = default;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,101 @@
+#pragma once
+
+// What the delivery service offers to other services: messages and streams by name. They use reserved names
+// (wire::is_reserved_name), which applications cannot serve.
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "delivery/delivery_types.hpp"
+#include "node/exchange.hpp"
+#include "wire/delivery.hpp"
+
+namespace grapevine::services {
+
+// A stream by name of a service, which no application sees. One that it opened has the number of the message that
+// asked for it, one that it takes a number of its own.
+enum class StreamOpener : std::uint8_t { us, them };
+struct OwnStream {
+    StreamOpener opener = StreamOpener::us;
+    std::uint64_t value = 0;
+    friend auto operator<=>(const OwnStream&, const OwnStream&) = default;
+};
+
+// The peer's OpenStream with this number is taken, as this stream.
+struct TakeStream {
+    base::EndpointId peer;
+    wire::MessageSequence message;
+    OwnStream stream;
+};
+// Ours is open, or never will be.
+enum class StreamFate : std::uint8_t { open, failed };
+struct StreamDecided {
+    OwnStream stream;
+    StreamFate fate = StreamFate::open;
+};
+// Handler::on_taken() follows. One at a time for each stream.
+struct SayOnStream {
+    OwnStream stream;
+    base::Bytes data;
+};
+struct ResetStream {
+    OwnStream stream;
+    std::uint32_t code = 0;
+};
+
+class Messenger {
+public:
+    using OnFinished = std::function<void(delivery::Finished&)>;
+    class Handler {
+    public:
+        // A request to a reserved name. It is answered by reply(), now or later.
+        virtual void on_request(const base::EndpointId& peer, const wire::Deliver& request) = 0;
+        // The peer's session has ended, or was replaced: its open requests need no answer.
+        virtual void on_sender_changed(const base::EndpointId& peer) = 0;
+
+    protected:
+        ~Handler() = default;
+    };
+
+    // `finished` is called once, in a later step. Absent: it was refused, and nothing follows.
+    virtual std::optional<delivery::MessageSequence> send(delivery::Submission submission, OnFinished finished) = 0;
+    virtual void call_off(delivery::MessageSequence message) = 0;
+    virtual void reply(delivery::SendOutcome outcome) = 0;
+    virtual void set_handler(Handler& handler) = 0;
+
+protected:
+    ~Messenger() = default;
+};
+
+// A stream is opened by Messenger::send() of kind `stream`. When that has finished, StreamDecided must be given here.
+class NamedStreams {
+public:
+    class Handler {
+    public:
+        // A peer opens a stream to a reserved name. It is answered by TakeStream, or by Messenger::reply().
+        virtual void on_open(const base::EndpointId& peer, const wire::OpenStream& asked) = 0;
+        virtual void on_bytes(const OwnStream& stream, base::ByteView data, node::Last last) = 0;
+        // After SayOnStream: the end of the data, for which there was no room. Then on_room() follows.
+        virtual void on_taken(const OwnStream& stream, base::Bytes untaken) = 0;
+        virtual void on_room(const OwnStream& stream) = 0;
+        virtual void on_over(const OwnStream& stream, std::string_view why) = 0;
+
+    protected:
+        ~Handler() = default;
+    };
+
+    virtual void carry(const TakeStream& taken) = 0;
+    virtual void carry(const StreamDecided& decided) = 0;
+    virtual void carry(SayOnStream said) = 0;
+    virtual void carry(const ResetStream& reset) = 0;
+    virtual void set_handler(Handler& handler) = 0;
+
+protected:
+    ~NamedStreams() = default;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,1 @@
+grapevine_layer(services_delivery DEPENDS services_common transport)

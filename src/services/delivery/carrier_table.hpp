@@ -1,0 +1,121 @@
+#pragma once
+
+// QUIC streams that each carry one message of delivery, or one stream by name: the table of them, their deadlines, and
+// how they are given up. byte_streams.hpp and payload_streams.hpp say what happens on them.
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "services/delivery/delivery_effects.hpp"
+#include "telemetry/ledger.hpp"
+#include "transport/held_bytes.hpp"
+#include "transport/streams.hpp"
+#include "wire/delivery.hpp"
+
+namespace grapevine::services {
+
+inline constexpr std::uint64_t kGivenUp = 0;  // The code of a stream that is needed no more.
+
+// What is known of each such stream.
+struct StreamCarrier {
+    base::EndpointId peer;
+    wire::DeliveryFrameReader reader;
+    bool fin_in = false;    // The peer has finished.
+    bool answered = false;  // Ours has its outcome.
+    std::optional<base::TimePoint> due;
+    telemetry::Life life;
+};
+struct StreamFaults {
+    std::uint64_t timeouts = 0, violations = 0, unknown_frames = 0;
+};
+
+// `Carrier` is a StreamCarrier, `Counters` are StreamFaults, each with more.
+template <typename Carrier, typename Counters>
+class CarrierTable {
+public:
+    [[nodiscard]] bool owns(quic::ConnectionRef connection, quic::StreamRef stream) const {
+        return carriers_.contains({connection, stream});
+    }
+    [[nodiscard]] std::size_t streams() const { return carriers_.size(); }
+    // What was read and not taken yet. What is taken is for the application, or has room in the inbox.
+    void count_held(transport::HeldBytes& out) const {
+        for (const auto& [key, carrier] : carriers_)
+            out[key.connection] += carrier.reader.allocated_bytes();
+    }
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const {
+        return due_.empty() ? std::nullopt : std::optional(due_.begin()->first);
+    }
+
+protected:
+    using Key = transport::StreamId;
+    using Carriers = std::map<Key, Carrier>;
+
+    // Both outlive this.
+    CarrierTable(transport::Streams& streams, telemetry::Ledger& ledger) : transport_(streams), ledger_(ledger) {}
+    ~CarrierTable() = default;
+
+    Carrier& add(const Key& key, const base::EndpointId& peer) {
+        Carrier& carrier = carriers_[key];
+        carrier.peer = peer;
+        carrier.life = telemetry::Life(ledger_, telemetry::Kind::byte_stream);
+        return carrier;
+    }
+    void set_due(const Key& key, Carrier& carrier, std::optional<base::TimePoint> due) {
+        if (carrier.due) due_.erase({*carrier.due, key});
+        carrier.due = due;
+        if (due) due_.emplace(*due, key);
+    }
+    base::Result<std::optional<wire::DeliveryFrame>> next_frame(Carrier& carrier) {
+        auto frame = carrier.reader.next();
+        counters_.unknown_frames += carrier.reader.take_unknown();
+        return frame;
+    }
+    void abandon(const Key& key, std::uint64_t code) {
+        transport_.reset(key, code);
+        transport_.stop(key, code);
+    }
+    void violate(typename Carriers::iterator it, std::string_view rule, DeliveryEffects& out) {
+        ++counters_.violations;
+        out.emplace_back(DeliveryViolation{it->first.connection, std::string(rule)});
+    }
+    // Its session is over: calls end() with each of its streams, and forgets it.
+    template <typename End>
+    void forget_session(quic::ConnectionRef connection, End end) {
+        auto it = carriers_.lower_bound({connection, quic::StreamRef{std::numeric_limits<std::int64_t>::min()}});
+        while (it != carriers_.end() && it->first.connection == connection) {
+            end(it);
+            it = carriers_.erase(it);
+        }
+    }
+    // Calls end(), which takes its deadline away, with each stream whose time is over, and resets it.
+    template <typename End>
+    void end_late(base::TimePoint now, End end) {
+        while (!due_.empty() && due_.begin()->first <= now) {
+            const auto it = carriers_.find(due_.begin()->second);
+            ++counters_.timeouts;
+            end(it);
+            abandon(it->first, kGivenUp);
+        }
+    }
+
+    transport::Streams& transport_;
+    telemetry::Ledger& ledger_;
+    Carriers carriers_;
+    Counters counters_;
+
+private:
+    std::set<std::pair<base::TimePoint, Key>> due_;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,95 @@
+#pragma once
+
+// Carries delivery over streams. Small messages to a peer share one stream (delivery_streams.hpp). A large payload
+// (payload_streams.hpp) and a stream by name (byte_streams.hpp) each have their own. A node's streams to itself need no
+// network (local_streams.hpp).
+
+#include <functional>
+#include <set>
+
+#include "services/delivery/byte_streams.hpp"
+#include "services/delivery/delivery.hpp"
+#include "services/delivery/delivery_streams.hpp"
+#include "services/delivery/local_streams.hpp"
+#include "services/delivery/payload_streams.hpp"
+#include "transport/streams.hpp"
+
+namespace grapevine::services {
+
+class Carriers final : public transport::StreamService, public NamedStreams, private Carrier {
+public:
+    Carriers(const node::Context& context, transport::StreamTable& table, Delivery& delivery,
+             std::function<void(ByteStreamEvent)> report);
+
+    // The application's streams by name. One is asked for by Delivery::submit() of kind stream, and is open when that
+    // is Finished `acknowledged`. Or it is offered by a Handle of kind stream, and is open when that was answered
+    // `done` in time. Then StreamBytes are reported until StreamOver is, once. write() takes what there is room for;
+    // StreamRoom follows if that was less than given. reset() ends both directions.
+    base::Result<std::size_t> write(const ByteStreamRef& stream, base::ByteView data, node::Last last,
+                                    base::TimePoint now);
+    void consume(const ByteStreamRef& stream, std::size_t bytes, base::TimePoint now);
+    void reset(const ByteStreamRef& stream, std::uint32_t code, base::TimePoint now);
+
+    [[nodiscard]] const DeliveryStreams& small() const { return small_; }
+    [[nodiscard]] const ByteStreams& named() const { return named_; }
+    // Streams by name and streams of payloads, as the ledger counts them.
+    [[nodiscard]] std::size_t own_streams() const { return named_.streams() + local_.live() + large_.streams(); }
+    [[nodiscard]] std::optional<quic::ConnectionRef> session_to(const base::EndpointId& peer) const {
+        return small_.session_to(peer);
+    }
+
+private:
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
+    void on_leave() override;
+    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+
+    [[nodiscard]] bool takes_stream(std::uint8_t tag) const override { return wire::is_delivery_tag(tag); }
+    void on_session_up(const transport::SessionUp& session) override;
+    void on_session_down(const transport::SessionDown& session) override;
+    void on_session_ended(quic::ConnectionRef connection) override;
+    bool on_incoming(transport::StreamId id, const transport::Sender& from, std::uint8_t tag) override;
+    void on_data(const quic::StreamData& event) override;
+    void on_writable(transport::StreamId id) override;
+    void on_reset(const quic::StreamReset& event) override;
+    void on_stopped(const quic::StreamStopped& event) override;
+    void on_closed(transport::StreamId id) override;
+    [[nodiscard]] bool wants_to_write() const override { return small_.has_writable(); }
+    void write_more() override;
+    void count_held(transport::HeldBytes& out) const override;
+
+    void carry(Request request) override;
+    void on_finished(delivery::MessageSequence message, delivery::Ending ending) override;
+    void on_handle(const delivery::Handle& handle) override;
+    void on_answered(delivery::HandleId handle, delivery::Disposition verdict) override;
+    void on_late(delivery::HandleId handle) override;
+
+    // carriers_of_services.cpp
+    void carry(const TakeStream& taken) override;
+    void carry(const StreamDecided& decided) override;
+    void carry(SayOnStream said) override;
+    void carry(const ResetStream& reset) override;
+    void set_handler(Handler& handler) override { handler_ = &handler; }
+    void on_stream(ByteStreamEvent& event);
+    void end_own_stream(const OwnStream& stream, std::string_view why);
+
+    void carry_out(DeliveryEffects& effects);
+    void on_frame_came(DeliveryCame& came);
+    void say(delivery::SendOutcome& outcome);
+    void end_small(transport::StreamId id);
+
+    node::Kernel& kernel_;
+    base::EndpointId self_;
+    Delivery& delivery_;
+    std::function<void(ByteStreamEvent)> report_;
+    Handler* handler_ = nullptr;
+    transport::Streams streams_;
+    DeliveryStreams small_;
+    ByteStreams named_;
+    LocalStreams local_;
+    PayloadStreams large_;
+    std::set<ByteStreamRef> of_services_;  // Open ones.
+    node::Outputs<DeliveryEffects> wanted_;
+};
+
+}  // namespace grapevine::services

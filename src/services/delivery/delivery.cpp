@@ -1,0 +1,297 @@
+#include "services/delivery/delivery.hpp"
+
+#include <utility>
+
+#include "base/overloaded.hpp"
+#include "wire/names.hpp"
+
+namespace grapevine::services {
+
+using base::Overloaded;
+
+namespace {
+
+delivery::ResolveFailure failure_of(fabric::LookupStatus verdict) {
+    switch (verdict) {
+        case fabric::LookupStatus::unknown_mesh: return delivery::ResolveFailure::unknown_mesh;
+        case fabric::LookupStatus::found:
+        case fabric::LookupStatus::no_such_node: return delivery::ResolveFailure::no_such_node;
+        case fabric::LookupStatus::ambiguous: return delivery::ResolveFailure::ambiguous;
+        case fabric::LookupStatus::refused: return delivery::ResolveFailure::refused;
+        case fabric::LookupStatus::busy: return delivery::ResolveFailure::busy;
+        case fabric::LookupStatus::unreachable:
+        case fabric::LookupStatus::deadline: return delivery::ResolveFailure::unreachable;
+    }
+    return delivery::ResolveFailure::unreachable;
+}
+
+delivery::Resolution resolution_of(const fabric::Outcome& outcome) {
+    if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
+        return tl::unexpected<delivery::ResolveFailure>(failure_of(outcome.verdict));
+    std::vector<delivery::Candidate> candidates;
+    candidates.reserve(outcome.candidates.size());
+    for (const auto& found : outcome.candidates)
+        candidates.push_back(
+            {found.id, is_over_budget(found.digest.load) ? delivery::Fitness::over_budget : delivery::Fitness::good});
+    return candidates;
+}
+
+}  // namespace
+
+Delivery::Delivery(const node::Context& context, delivery::Incarnation incarnation, Lookups& lookups,
+                   DeliverySpans& spans, std::function<void(DeliveryReport)> report)
+    : kernel_(context.kernel),
+      config_(context.config),
+      self_(context.key.id()),
+      lookups_(lookups),
+      spans_(spans),
+      report_(std::move(report)),
+      mesh_(context.directory, incarnation, context.rng),
+      outbox_wants_(context.work, [this](auto& effects) { carry_out(effects); }),
+      inbox_wants_(context.work, [this](auto& effects) { carry_out(effects); }) {}
+
+// To the peer, or to this node itself.
+template <typename Sent>
+void Delivery::route(Sent& sent) {
+    if (sent.peer != self_) return carrier_->carry(std::move(sent));
+    deliver_here(sent.frame);
+    mesh_.outbox().on_writable(self_, kernel_.now(), outbox_wants_);
+}
+
+void Delivery::deliver_here(wire::Deliver& frame) {
+    mesh_.inbox().on_deliver(self_, std::move(frame), kernel_.now(), inbox_wants_);
+}
+void Delivery::deliver_here(wire::DeliverLarge& frame) {
+    mesh_.inbox().on_deliver_large(self_, std::move(frame), kernel_.now(), inbox_wants_);
+}
+void Delivery::deliver_here(wire::OpenStream& frame) {
+    mesh_.inbox().on_open_stream(self_, std::move(frame), kernel_.now(), inbox_wants_);
+}
+
+void Delivery::carry_out(delivery::OutboxEffects& effects) {
+    for (auto& effect : effects)
+        std::visit(Overloaded{
+                       [&](delivery::Resolve& e) { resolve(e); },
+                       [&](delivery::WantSession& e) {
+                           if (e.peer != self_) return carrier_->carry(e);
+                           if (!mesh_.begin_own_session()) return;
+                           mesh_.inbox().on_session_up(self_, mesh_.incarnation(), kernel_.now(), inbox_wants_);
+                           mesh_.outbox().on_session_up(self_, mesh_.incarnation(), kernel_.now(), outbox_wants_);
+                       },
+                       [&](delivery::ReleaseSession& e) {
+                           if (e.peer != self_) carrier_->carry(e);
+                       },
+                       [&](delivery::Finished& e) { on_finished(e); },
+                       [&](delivery::RoomAgain& e) { report_(std::move(e)); },
+                       [&](auto& sent) { route(sent); },
+                   },
+                   effect);
+}
+
+void Delivery::carry_out(delivery::InboxEffects& effects) {
+    for (auto& effect : effects)
+        std::visit(Overloaded{
+                       [&](delivery::Handle& e) {
+                           spans_.handed_over(e, kernel_.now());
+                           carrier_->on_handle(e);
+                           report_(std::move(e));
+                       },
+                       [&](delivery::HandlerLate& e) {
+                           spans_.late(e.handle);
+                           carrier_->on_late(e.handle);
+                           report_(std::move(e));
+                       },
+                       [&](const delivery::TakePayload& e) {
+                           if (e.peer != self_) return carrier_->carry(e);
+                           const base::ByteView held = mesh_.outbox().payload(e.message);
+                           mesh_.inbox().on_payload(self_, e.message, {held.begin(), held.end()}, kernel_.now(),
+                                                    inbox_wants_);
+                       },
+                       [&](delivery::SendOutcome& e) {
+                           if (e.peer != self_) return carrier_->carry(std::move(e));
+                           spans_.answer_came(e.frame.sequence, e.frame.context);
+                           mesh_.outbox().on_outcome(self_, e.frame, kernel_.now(), outbox_wants_);
+                       },
+                       [&](const delivery::SendWindow& e) {
+                           if (e.peer != self_) return carrier_->carry(e);
+                           mesh_.outbox().on_window(self_, e.frame, kernel_.now(), outbox_wants_);
+                       },
+                   },
+                   effect);
+}
+
+void Delivery::resolve(const delivery::Resolve& asked) {
+    const auto resolved = [this, asked](delivery::Resolution found) {
+        mesh_.outbox().on_resolved(asked.question, mesh_.pinned(asked.name, std::move(found)), kernel_.now(),
+                                   outbox_wants_);
+    };
+    const auto parts = wire::split_name(asked.name);
+    if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(asked.name));
+    lookups_.find(asked.name, Lookups::Traced::yes,
+                  [resolved](const fabric::Outcome& outcome) { resolved(resolution_of(outcome)); });
+}
+
+// The end of a stream's message is reported before what then happens on the stream.
+void Delivery::on_finished(delivery::Finished& finished) {
+    if (const auto own = of_services_.extract(finished.message)) return own.mapped()(finished);
+    const delivery::MessageSequence message = finished.message;
+    const delivery::Ending ending = finished.ending;
+    spans_.finished(finished);
+    failing_.on_finished(finished, kernel_.now());
+    report_(std::move(finished));
+    carrier_->on_finished(message, ending);
+}
+
+void Delivery::on_directory_changed(const directory::Effects& changes) {
+    using enum directory::RemovalCause;
+    for (const directory::Effect& change : changes) {
+        const auto* removed = std::get_if<directory::EntryRemoved>(&change);
+        if (removed == nullptr) continue;
+        if (removed->cause == died || removed->cause == expelled) on_gone(removed->id);
+        if (removed->cause == left) mesh_.on_left(removed->id, kernel_.now());
+    }
+}
+
+// What was written to the peer ends at once, instead of at its deadline.
+void Delivery::on_gone(const base::EndpointId& peer) {
+    (void)mesh_.take_parted(peer);
+    if (peer == self_ || mesh_.outbox().size_at(peer) == 0) return;
+    mesh_.outbox().on_session_down(peer, delivery::SessionEnd::gone, kernel_.now(), outbox_wants_);
+}
+
+void Delivery::on_deadline(base::Now now, node::Work&) {
+    mesh_.outbox().on_deadline(now, outbox_wants_);
+    mesh_.inbox().on_deadline(now, inbox_wants_);
+    for (const auto& peer : mesh_.take_parted(now.time()))
+        on_gone(peer);
+}
+
+void Delivery::on_delivery(const base::EndpointId& peer, wire::DeliveryFrame frame) {
+    const base::TimePoint now = kernel_.now();
+    std::visit(
+        Overloaded{
+            [&](wire::Deliver& f) {
+                if (handler_ != nullptr && wire::is_reserved_name(f.name)) return handler_->on_request(peer, f);
+                mesh_.inbox().on_deliver(peer, std::move(f), now, inbox_wants_);
+            },
+            [&](wire::DeliverLarge& f) { mesh_.inbox().on_deliver_large(peer, std::move(f), now, inbox_wants_); },
+            [&](wire::Outcome& f) {
+                spans_.answer_came(f.sequence, f.context);
+                mesh_.outbox().on_outcome(peer, f, now, outbox_wants_);
+            },
+            [&](wire::Window& f) { mesh_.outbox().on_window(peer, f, now, outbox_wants_); },
+            [&](wire::OpenStream& f) { mesh_.inbox().on_open_stream(peer, std::move(f), now, inbox_wants_); },
+        },
+        frame);
+}
+
+void Delivery::on_drain() {
+    mesh_.inbox().leave(kernel_.now(), inbox_wants_);
+    mesh_.outbox().leave(kernel_.now(), outbox_wants_);
+}
+
+tl::expected<delivery::MessageId, delivery::SubmitRefusal> Delivery::submit(delivery::Submission submission,
+                                                                            base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    std::string followed = failing_.follows(submission.target.name) ? submission.target.name : std::string();
+    spans_.submitting(submission, now);
+    const auto id = mesh_.outbox().submit(std::move(submission), now, outbox_wants_);
+    id ? spans_.submitted(id->sequence) : spans_.refused(id.error());
+    if (id && !followed.empty()) failing_.on_submitted(id->sequence, std::move(followed));
+    return id;
+}
+
+std::optional<delivery::MessageSequence> Delivery::send(delivery::Submission submission, OnFinished finished) {
+    const auto id = mesh_.outbox().submit(std::move(submission), kernel_.now(), outbox_wants_);
+    if (!id) return std::nullopt;
+    of_services_[id->sequence] = std::move(finished);
+    return id->sequence;
+}
+
+void Delivery::cancel(delivery::MessageSequence message, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    call_off(message);
+}
+
+base::Admitted Delivery::serve(const std::string& name, const delivery::Service& service, base::TimePoint now) {
+    if (wire::is_reserved_name(name)) return base::Admitted::no;
+    const node::Kernel::Input input(kernel_, now);
+    return mesh_.inbox().serve(name, service, now, inbox_wants_);
+}
+
+void Delivery::stop_serving(const std::string& name, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    mesh_.inbox().stop(name, now, inbox_wants_);
+}
+
+delivery::Answered Delivery::answer(delivery::HandleId handle, delivery::Answer answer, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const delivery::Disposition verdict = answer.verdict;
+    spans_.answering(handle, answer);
+    const auto answered = mesh_.inbox().answer(handle, std::move(answer), now, inbox_wants_);
+    if (answered == delivery::Answered::late) return answered;
+    kernel_.run_queued();  // The outcome is written before the stream is open.
+    carrier_->on_answered(handle, verdict);
+    return answered;
+}
+
+void Delivery::on_session_up(const base::EndpointId& peer, delivery::Incarnation incarnation,
+                             const wire::Window& window) {
+    (void)mesh_.take_parted(peer);
+    mesh_.outbox().on_session_up(peer, incarnation, kernel_.now(), outbox_wants_);
+    mesh_.outbox().on_window(peer, window, kernel_.now(), outbox_wants_);
+}
+
+void Delivery::on_session_down(const base::EndpointId& peer, delivery::SessionEnd end) {
+    lookups_.forget(peer);
+    mesh_.outbox().on_session_down(peer, mesh_.take_parted(peer) ? delivery::SessionEnd::gone : end, kernel_.now(),
+                                   outbox_wants_);
+}
+
+void Delivery::on_sender_up(const base::EndpointId& peer, delivery::Incarnation incarnation) {
+    if (handler_ != nullptr) handler_->on_sender_changed(peer);
+    mesh_.inbox().on_session_up(peer, incarnation, kernel_.now(), inbox_wants_);
+}
+
+void Delivery::on_sender_down(const base::EndpointId& peer) {
+    if (handler_ != nullptr) handler_->on_sender_changed(peer);
+    mesh_.inbox().on_session_down(peer, kernel_.now(), inbox_wants_);
+}
+
+void Delivery::on_payload(const base::EndpointId& peer, delivery::MessageSequence message, base::Bytes payload) {
+    mesh_.inbox().on_payload(peer, message, std::move(payload), kernel_.now(), inbox_wants_);
+}
+
+void Delivery::on_writable(const base::EndpointId& peer) {
+    mesh_.outbox().on_writable(peer, kernel_.now(), outbox_wants_);
+}
+
+void Delivery::add_counters(std::vector<node::NamedCounter>& figures) const {
+    const auto& outbox = mesh_.outbox().counters();
+    const auto& inbox = mesh_.inbox().counters();
+    for (std::size_t i = 0; i < delivery::kEndings; ++i) {
+        const auto ending = static_cast<delivery::Ending>(i);
+        figures.push_back({"delivery.ended." + std::string(delivery::name(ending)), outbox[ending]});
+    }
+    for (std::size_t i = 0; i < delivery::kBusyCauses; ++i) {
+        const auto cause = static_cast<delivery::BusyCause>(i);
+        figures.push_back({"delivery.busy." + std::string(delivery::name(cause)), inbox[cause]});
+    }
+    node::append(figures, "delivery.",
+                 {{"written", outbox.written},
+                  {"written_again", outbox.written_again},
+                  {"waiting", mesh_.outbox().size()},
+                  {"waiting_bytes", mesh_.outbox().bytes()},
+                  {"refused_full", outbox.refused_full + outbox.refused_name_full},
+                  {"accepted", inbox.accepted},
+                  {"handed_over", inbox.handed_over},
+                  {"answered", inbox.answered},
+                  {"repeated", inbox.repeated_answered + inbox.repeated_open},
+                  {"open", mesh_.inbox().open_messages()},
+                  {"open_bytes", mesh_.inbox().open_bytes()},
+                  {"large_bytes", mesh_.inbox().large_bytes()},
+                  {"no_handler", inbox.no_handler},
+                  {"late", inbox.late_waiting + inbox.late_running}});
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,52 @@
+#pragma once
+
+// What the carriers of delivery (delivery_streams.hpp, byte_streams.hpp, local_streams.hpp) report to carriers.hpp.
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "delivery/delivery_types.hpp"
+#include "quic/quic_types.hpp"
+#include "services/delivery/delivery_events.hpp"
+#include "wire/delivery.hpp"
+
+namespace grapevine::services {
+
+// A peer's delivery stream is there, or another one replaces it.
+struct DeliveryOpened {
+    base::EndpointId peer;
+    delivery::Incarnation incarnation;
+};
+struct DeliveryEnded {
+    base::EndpointId peer;
+};
+struct DeliveryCame {
+    base::EndpointId peer;
+    wire::DeliveryFrame frame;
+};
+// In the peer's place, where its word will not come, of a message that has ended here: the outbox frees its window.
+inline DeliveryCame outcome_of_ended(const base::EndpointId& peer, delivery::MessageSequence message) {
+    return {peer, wire::Outcome{message, wire::OutcomeCode::deadline, {}, {}, {}}};
+}
+struct DeliveryViolation {
+    quic::ConnectionRef connection;
+    std::string rule;
+};
+// A payload that was asked for is whole.
+struct PayloadCame {
+    base::EndpointId peer;
+    delivery::MessageSequence message;
+    base::Bytes payload;
+};
+// One of our payloads is being written no more.
+struct PayloadWritten {
+    quic::ConnectionRef connection;
+};
+using DeliveryEffect = std::variant<DeliveryOpened, DeliveryEnded, DeliveryCame, DeliveryViolation, PayloadCame,
+                                    PayloadWritten, ByteStreamEvent>;
+using DeliveryEffects = std::vector<DeliveryEffect>;
+
+}  // namespace grapevine::services

@@ -1,0 +1,49 @@
+#pragma once
+
+// The names to which this node's messages keep failing, for its health.
+//
+// Rules, with their reasons:
+//  1. A message fails if no handler answered it. A handler that reports an error was reached, and a message that was
+//     cancelled or too large says nothing about its receiver.
+//  2. A name is failing once kFailuresMin messages in a row have failed over kFailingAfter at least. A node that is
+//     restarted is back sooner, and a name that was mistyped once is no issue.
+//  3. That ends with the first message that is answered, or kFailingFor after the last one that was not.
+//  4. At most kFailingNamesMax names are followed. The one with the fewest failures makes room.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/time.hpp"
+#include "delivery/delivery_types.hpp"
+
+namespace grapevine::services {
+
+inline constexpr std::uint64_t kFailuresMin = 3;
+inline constexpr base::Duration kFailingAfter = std::chrono::seconds(5);
+inline constexpr base::Duration kFailingFor = std::chrono::minutes(2);
+inline constexpr std::size_t kFailingNamesMax = 64;
+
+struct FailingName {
+    std::string name;
+    std::uint64_t failures = 0;  // In a row.
+    base::TimePoint first{}, last{};
+    delivery::Ending ending = delivery::Ending::deadline;  // Of the last one.
+};
+
+class FailingNames {
+public:
+    // Only a failure tells its name, so messages to a name that has failed are noted when they are submitted.
+    [[nodiscard]] bool follows(const std::string& name) const { return names_.contains(name); }
+    void on_submitted(delivery::MessageSequence message, std::string name) { open_[message] = std::move(name); }
+    void on_finished(const delivery::Finished& finished, base::TimePoint now);
+    [[nodiscard]] std::vector<FailingName> failing(base::TimePoint now) const;
+
+private:
+    std::map<std::string, FailingName> names_;
+    std::map<delivery::MessageSequence, std::string> open_;  // Bounded by the outbox.
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,92 @@
+#include "services/delivery/mesh_delivery.hpp"
+
+#include "wire/names.hpp"
+#include "wire/publication.hpp"
+#include "wire/watch.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+tl::unexpected<delivery::ResolveFailure> fails(delivery::ResolveFailure failure) {
+    return tl::unexpected<delivery::ResolveFailure>(failure);
+}
+
+}  // namespace
+
+bool is_over_budget(const wire::Load& load) {
+    const auto over = [](std::uint32_t used, std::uint32_t budget) { return budget > 0 && used > budget; };
+    return over(load.cpu_millicores, load.cpu_budget_millicores) || over(load.memory_kib, load.memory_budget_kib);
+}
+
+MeshDelivery::MeshDelivery(const directory::Directory& directory, delivery::Incarnation incarnation, base::Rng& rng)
+    : directory_(directory),
+      incarnation_(incarnation),
+      outbox_(delivery::OutboxConfig{}, incarnation, rng),
+      inbox_(delivery::InboxConfig{}) {}
+
+void MeshDelivery::on_left(const base::EndpointId& peer, base::TimePoint now) {
+    if (peer != directory_.self() && outbox_.size_at(peer) > 0) parted_.emplace(peer, now + kGoodbyeMax);
+}
+
+std::vector<base::EndpointId> MeshDelivery::take_parted(base::TimePoint now) {
+    std::vector<base::EndpointId> over;
+    for (const auto& [peer, until] : parted_)
+        if (until <= now) over.push_back(peer);
+    for (const auto& peer : over)
+        parted_.erase(peer);
+    return over;
+}
+
+std::optional<base::TimePoint> MeshDelivery::next_deadline() const {
+    auto next = base::earliest(outbox_.next_deadline(), inbox_.next_deadline());
+    for (const auto& [peer, until] : parted_)
+        next = base::earliest(next, until);
+    return next;
+}
+
+delivery::Fitness MeshDelivery::standing(const base::EndpointId& id) const {
+    if (directory_.is_suspected(id)) return delivery::Fitness::suspected;
+    const auto* entry = directory_.find(id);
+    return entry != nullptr && is_over_budget(entry->digest().load) ? delivery::Fitness::over_budget
+                                                                    : delivery::Fitness::good;
+}
+
+delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Resolution found) {
+    const auto parts = wire::split_name(name);
+    if (!parts || parts->digits.empty() || !found || found->size() != 1) return found;
+    const auto [pin, is_new] = pins_.try_emplace(name, found->front().id);
+    if (pin->second != found->front().id) return fails(delivery::ResolveFailure::ambiguous);
+    if (const auto oldest = is_new ? pinned_in_order_.push_drop_oldest(name) : std::nullopt) pins_.erase(*oldest);
+    return found;
+}
+
+// Rules 1 and 2, for the own mesh.
+delivery::Resolution MeshDelivery::candidates(std::string_view name) const {
+    if (const auto id = wire::parse_chunk_target(name)) return std::vector<delivery::Candidate>{{*id, standing(*id)}};
+    if (const auto watched = wire::parse_watch_target(name))
+        return std::vector<delivery::Candidate>{{watched->gateway, delivery::Fitness::good}};
+    if (name.find('.') == std::string_view::npos) {
+        const auto id = base::EndpointId::parse(name);
+        if (!id) return fails(delivery::ResolveFailure::no_such_node);
+        return std::vector<delivery::Candidate>{{*id, standing(*id)}};
+    }
+    const auto parts = wire::split_name(name);
+    if (!parts) return fails(delivery::ResolveFailure::no_such_node);
+    std::vector<base::EndpointId> ids;
+    if (parts->digits.empty()) {
+        ids = directory_.of_type(parts->type);
+    } else {
+        const auto found = directory_.resolve(name);
+        if (std::holds_alternative<directory::AmbiguousName>(found)) return fails(delivery::ResolveFailure::ambiguous);
+        if (const auto* id = std::get_if<base::EndpointId>(&found)) ids.push_back(*id);
+    }
+    if (ids.empty()) return fails(delivery::ResolveFailure::no_such_node);
+    std::vector<delivery::Candidate> candidates;
+    candidates.reserve(ids.size());
+    for (const auto& id : ids)
+        candidates.push_back({id, standing(id)});
+    return candidates;
+}
+
+}  // namespace grapevine::services

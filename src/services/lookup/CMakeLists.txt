@@ -1,0 +1,1 @@
+grapevine_layer(services_lookup DEPENDS services_common)

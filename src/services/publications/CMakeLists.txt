@@ -1,0 +1,1 @@
+grapevine_layer(services_publications DEPENDS services_common)

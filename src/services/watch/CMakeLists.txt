@@ -1,0 +1,1 @@
+grapevine_layer(services_watch DEPENDS services_common)

@@ -1,0 +1,47 @@
+#pragma once
+
+// What a node does about another one that has its key (directory/duplicate_key.hpp), so that nobody else is disturbed.
+//
+// Two nodes with one key are one peer to everybody: each new connection supersedes the other's, and each word of the
+// one refutes the other. So the one that yields falls silent: it closes its connections, and then neither sends nor
+// hears anything, as behind a cut cable, for kSilenceFirst and each time twice as long up to kSilenceMax. In between it
+// tries whether it is alone with its key again. The other one stays in the mesh, and hears at each try that the copy
+// still runs: thus both can tell it, until kForgottenAfter. The one that tries need not tell it for so long: it is
+// alone if it hears nothing of the other for kAloneAfter.
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "base/time.hpp"
+#include "directory/duplicate_key.hpp"
+
+namespace grapevine::stack {
+
+class DuplicateKeySilence {
+public:
+    static constexpr base::Duration kSilenceFirst = std::chrono::minutes(1);
+    static constexpr base::Duration kSilenceMax = std::chrono::minutes(10);
+    static constexpr base::Duration kForgottenAfter = std::chrono::minutes(15);
+    static constexpr base::Duration kAloneAfter = std::chrono::minutes(1);
+    // Contests in which this node answers before it yields: the other one must hear enough of it for a proof, too.
+    static constexpr std::uint64_t kAnswersFirst = directory::DuplicateKeyWatch::kProof + 2;
+    static constexpr std::uint64_t kAnswersLater = 2;
+
+    // True where the silence is to begin now: close everything, and say so to the peers.
+    [[nodiscard]] bool begins(const std::optional<directory::DuplicateKey>& duplicate, base::TimePoint now);
+    [[nodiscard]] bool holds(base::TimePoint now) const { return until_ && now < *until_; }
+
+    // Whether the other one must be thought to run still.
+    [[nodiscard]] bool is_told(const directory::DuplicateKey& duplicate, base::TimePoint now) const {
+        if (!duplicate.yields) return now - duplicate.heard_at < kForgottenAfter;
+        return now - std::max(duplicate.heard_at, until_.value_or(duplicate.heard_at)) < kAloneAfter;
+    }
+
+private:
+    std::optional<base::TimePoint> until_;
+    base::Duration length_ = kSilenceFirst;
+    std::uint64_t contests_ = 0;  // Of the twin when the last silence began.
+};
+
+}  // namespace grapevine::stack

@@ -1,0 +1,31 @@
+#include "stack/services.hpp"
+
+#include <utility>
+#include <variant>
+
+namespace grapevine::stack {
+
+namespace {
+
+// Reports each alternative of a variant as an event of its own.
+auto unpacking(const std::function<void(Event)>& report) {
+    return [report](auto any) { std::visit([&](auto& one) { report(std::move(one)); }, any); };
+}
+
+}  // namespace
+
+Services::Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
+                   delivery::Incarnation incarnation, const std::function<void(Event)>& report)
+    : admission(node.context(), node.overlay(), unpacking(report)),
+      lookup(node.context(), node.overlay(), admission, spans, report),
+      delivery(node.context(), incarnation, lookup, spans, report),
+      streams(node.context(), table, delivery, report),
+      publications(node.context(), admission, delivery, spans, report),
+      watch(node.context(), admission, lookup, delivery, streams, unpacking(report)) {
+    for (node::Service* service :
+         std::initializer_list<node::Service*>{&admission, &lookup, &delivery, &streams, &publications, &watch})
+        node.add(*service);
+    table.add(streams);
+}
+
+}  // namespace grapevine::stack

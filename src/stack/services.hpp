@@ -1,0 +1,33 @@
+#pragma once
+
+// The services that every node of a mesh has, and what each is given of the kernel and of the others.
+
+#include <functional>
+
+#include "node/node.hpp"
+#include "services/admission/admission.hpp"
+#include "services/common/delivery_spans.hpp"
+#include "services/delivery/carriers.hpp"
+#include "services/delivery/delivery.hpp"
+#include "services/lookup/lookup.hpp"
+#include "services/publications/publications.hpp"
+#include "services/watch/watch.hpp"
+#include "stack/stack_types.hpp"
+#include "transport/streams.hpp"
+
+namespace grapevine::stack {
+
+struct Services {
+    // `report` takes what the services have to tell the application.
+    Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
+             delivery::Incarnation incarnation, const std::function<void(Event)>& report);
+
+    services::Admission admission;
+    services::Lookup lookup;
+    services::Delivery delivery;
+    services::Carriers streams;
+    services::Publications publications;
+    services::Watch watch;
+};
+
+}  // namespace grapevine::stack

@@ -1,0 +1,1 @@
+grapevine_layer(transport DEPENDS node quic)

@@ -1,0 +1,190 @@
+#include "transport/streams.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <type_traits>
+#include <variant>
+
+namespace grapevine::transport {
+
+void Streams::connect(const base::EndpointId& peer) {
+    StreamTable::Dialled& dialled = table_.dialled_[peer];
+    dialled.holders.insert(table_.index_of(owner_));
+    if (dialled.up) table_.to_tell_->push_back(peer);
+    table_.work_.tell(node::HoldSession{peer});
+}
+
+void Streams::release(const base::EndpointId& peer) {
+    const auto it = table_.dialled_.find(peer);
+    if (it == table_.dialled_.end()) return;
+    it->second.holders.erase(table_.index_of(owner_));
+    if (!it->second.holders.empty()) return;
+    table_.work_.tell(node::FreeSession{peer});
+    if (!it->second.up) table_.dialled_.erase(it);
+}
+
+std::optional<quic::ConnectionRef> Streams::session_to(const base::EndpointId& peer) const {
+    const auto it = table_.dialled_.find(peer);
+    if (it == table_.dialled_.end() || !it->second.told.contains(table_.index_of(owner_))) return std::nullopt;
+    return it->second.up->connection;
+}
+
+void Streams::disconnect(quic::ConnectionRef connection, std::string_view rule) {
+    table_.sessions_.end(connection, rule, table_.kernel_.now(), table_.out_);
+}
+
+base::Result<StreamId> Streams::open(quic::ConnectionRef connection) {
+    const auto stream = table_.endpoint_.open_stream(connection, quic::Direction::bidirectional);
+    if (!stream) return tl::unexpected(stream.error());
+    const StreamId id{connection, *stream};
+    table_.streams_[id] = {&owner_};
+    table_.sessions_.retain(connection);
+    return id;
+}
+
+base::Result<std::size_t> Streams::write(StreamId id, base::ByteView data, node::Last last) {
+    return table_.endpoint_.write(id.connection, id.stream, data, last == node::Last::yes);
+}
+
+void Streams::consume(StreamId id, std::size_t bytes) {
+    table_.endpoint_.consume(id.connection, id.stream, bytes);
+}
+
+void Streams::reset(StreamId id, std::uint64_t code) {
+    table_.endpoint_.reset_stream(id.connection, id.stream, code);
+}
+
+void Streams::stop(StreamId id, std::uint64_t code) {
+    table_.endpoint_.stop_sending(id.connection, id.stream, code);
+}
+
+std::size_t Streams::unacknowledged(StreamId id) const {
+    return table_.endpoint_.unacknowledged(id.connection, id.stream);
+}
+
+void Streams::let_idle(StreamId id) {
+    table_.let_idle(id);
+}
+
+StreamTable::StreamTable(const node::Context& context, quic::Endpoint& endpoint, MeshSessions& sessions,
+                         SessionEffects& out)
+    : kernel_(context.kernel),
+      work_(context.work),
+      endpoint_(endpoint),
+      sessions_(sessions),
+      out_(out),
+      to_tell_(context.work, [this](const auto& peers) {
+          for (const base::EndpointId& peer : peers)
+              tell_up(peer);
+      }) {}
+
+std::size_t StreamTable::index_of(const StreamService& service) const {
+    return static_cast<std::size_t>(std::ranges::find(services_, &service) - services_.begin());
+}
+
+bool StreamTable::on_event(const quic::Event& event, base::TimePoint now) {
+    return std::visit(
+        [&](const auto& e) {
+            using E = std::decay_t<decltype(e)>;
+            if constexpr (requires { e.stream; }) {
+                const StreamId id{e.connection, e.stream};
+                const auto it = streams_.find(id);
+                if constexpr (std::is_same_v<E, quic::StreamData>)
+                    if (it == streams_.end()) return adopt(e, now);
+                if (it == streams_.end()) return false;
+                const node::Kernel::Input input(kernel_, now);
+                if constexpr (std::is_same_v<E, quic::StreamData>) it->second.owner->on_data(e);
+                if constexpr (std::is_same_v<E, quic::StreamWritable>) it->second.owner->on_writable(id);
+                if constexpr (std::is_same_v<E, quic::StreamReset>) it->second.owner->on_reset(e);
+                if constexpr (std::is_same_v<E, quic::StreamStopped>) it->second.owner->on_stopped(e);
+                if constexpr (std::is_same_v<E, quic::StreamClosed>) close(id);
+                return true;
+            }
+            return false;
+        },
+        event);
+}
+
+bool StreamTable::adopt(const quic::StreamData& event, base::TimePoint now) {
+    if (event.data.empty()) return false;
+    const std::uint8_t tag = event.data.front();
+    const auto service = std::ranges::find_if(services_, [&](const auto* one) { return one->takes_stream(tag); });
+    const auto sender = service == services_.end() ? std::nullopt : sessions_.hand_over(event);
+    if (!sender) return false;
+    const node::Kernel::Input input(kernel_, now);
+    const StreamId id{event.connection, event.stream};
+    streams_[id] = {*service};
+    if ((*service)->on_incoming(id, *sender, tag)) {
+        (*service)->on_data(event);
+        return true;
+    }
+    endpoint_.reset_stream(id.connection, id.stream, kCloseRefused);
+    endpoint_.stop_sending(id.connection, id.stream, kCloseRefused);
+    let_idle(id);
+    streams_.erase(id);
+    return true;
+}
+
+void StreamTable::let_idle(StreamId id) {
+    const auto it = streams_.find(id);
+    if (it != streams_.end() && std::exchange(it->second.holds_session, false))
+        sessions_.release(id.connection, kernel_.now());
+}
+
+void StreamTable::close(StreamId id) {
+    let_idle(id);
+    streams_.extract(id).mapped().owner->on_closed(id);
+}
+
+// A session that nobody holds any more was asked for just before another one ended.
+void StreamTable::on_session_up(const SessionUp& session, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    Dialled& dialled = dialled_[session.peer];
+    dialled.up = session;
+    dialled.told.clear();
+    if (dialled.holders.empty()) work_.tell(node::FreeSession{session.peer});
+    tell_up(session.peer);
+}
+
+void StreamTable::tell_up(const base::EndpointId& peer) {
+    for (std::size_t index = 0; index < services_.size(); ++index) {
+        const auto it = dialled_.find(peer);
+        if (it == dialled_.end() || !it->second.up) return;
+        if (it->second.holders.contains(index) && it->second.told.insert(index).second)
+            services_[index]->on_session_up(*it->second.up);
+    }
+}
+
+void StreamTable::on_session_down(const SessionDown& session, base::TimePoint now) {
+    const auto ended = dialled_.extract(session.peer);
+    if (ended.empty()) return;
+    const node::Kernel::Input input(kernel_, now);
+    for (std::size_t index = 0; index < services_.size(); ++index)
+        if (ended.mapped().holders.contains(index) || ended.mapped().told.contains(index))
+            services_[index]->on_session_down(session);
+}
+
+void StreamTable::on_session_ended(quic::ConnectionRef connection, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    for (StreamService* service : services_)
+        service->on_session_ended(connection);
+    const StreamId first{connection, quic::StreamRef{std::numeric_limits<std::int64_t>::min()}};
+    for (auto it = streams_.lower_bound(first); it != streams_.end() && it->first.connection == connection;
+         it = streams_.lower_bound(first))
+        close(it->first);
+}
+
+bool StreamTable::write_more(base::TimePoint now) {
+    if (std::ranges::none_of(services_, &StreamService::wants_to_write)) return false;
+    const node::Kernel::Input input(kernel_, now);
+    for (StreamService* service : services_)
+        if (service->wants_to_write()) service->write_more();
+    return true;
+}
+
+void StreamTable::count_held(HeldBytes& out) const {
+    for (const StreamService* service : services_)
+        service->count_held(out);
+}
+
+}  // namespace grapevine::transport
