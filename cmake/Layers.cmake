@@ -4,7 +4,10 @@
 # Order matters: a layer comes after all that it may use.
 #
 # Each folder of src/services is a layer of its own, services_NAME, and needs no line here.
-file(GLOB GRAPEVINE_SERVICES RELATIVE "${CMAKE_CURRENT_LIST_DIR}/../src/services" CONFIGURE_DEPENDS
+if(NOT CMAKE_SCRIPT_MODE_FILE)
+    set(GRAPEVINE_GLOB_AGAIN CONFIGURE_DEPENDS)
+endif()
+file(GLOB GRAPEVINE_SERVICES RELATIVE "${CMAKE_CURRENT_LIST_DIR}/../src/services" ${GRAPEVINE_GLOB_AGAIN}
     "${CMAKE_CURRENT_LIST_DIR}/../src/services/*/CMakeLists.txt")
 list(TRANSFORM GRAPEVINE_SERVICES REPLACE "(.*)/CMakeLists.txt" "services_\\1")
 list(REMOVE_ITEM GRAPEVINE_SERVICES services_common)

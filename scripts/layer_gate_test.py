@@ -33,6 +33,13 @@ class LayerGate(unittest.TestCase):
                 self.assertNotEqual(result.returncode, 0)
                 self.assertIn('must not depend on', result.stderr)
 
+    def test_the_kernel_knows_no_service_and_no_service_another(self):
+        self.assertEqual(configure('services_delivery "transport;services_common" ""').returncode, 0)
+        for edges in ('node "services_common" ""', 'transport "services_delivery" ""', 'node "delivery" ""',
+                      'services_delivery "services_lookup" ""', 'services_watch "stack" ""'):
+            with self.subTest(edges=edges):
+                self.assertIn('must not depend on', configure(edges).stderr)
+
     def test_refused_library(self):
         result = configure('membership "base" "asio"')
         self.assertNotEqual(result.returncode, 0)

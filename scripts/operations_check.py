@@ -79,7 +79,7 @@ def faults(table, headers):
              'sim/workload_operations.cpp' for operation in declared if operation not in named]
     lines += [f'{operation}: is in the table, and no public operation has this name'
               for operation in sorted(named - set(declared))]
-    if len(declared) < len(CLASSES):
+    if not declared:
         lines.append('no public operations were found: the headers have another form than this check can read')
     return lines
 

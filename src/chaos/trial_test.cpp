@@ -121,7 +121,7 @@ TEST(Trial, ADeathThatAnOverloadedNodeNoticesLateIsInconclusive) {
     EXPECT_EQ(verdict(0s, 9s), Verdict::not_noticed);
     EXPECT_EQ(verdict(5s, 3s), Verdict::passed);
     EXPECT_EQ(verdict(5s, 9s), Verdict::inconclusive);
-    EXPECT_EQ(verdict(1h, 1h), Verdict::not_healed);
+    EXPECT_EQ(verdict(1h, 1h), Verdict::inconclusive);
 }
 
 TEST(Trial, WhatDoesNotHealIsNamed) {

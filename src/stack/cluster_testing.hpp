@@ -35,6 +35,7 @@ public:
     explicit TestCluster(std::uint64_t seed) : rng_(seed) {}
 
     using Configure = std::function<void(Config&, const base::EndpointId&)>;
+    // Starts a node in `mesh` (absent: a plain endpoint) that joins through the members `seeds`.
     // The member's index. `configure` may change the configuration before the stack is made, also after a restart.
     std::size_t add(const std::optional<std::string>& mesh, const std::string& type, std::vector<std::size_t> seeds,
                     const std::function<void(Config&)>& configure = {});

@@ -5,6 +5,8 @@
 #include <type_traits>
 #include <variant>
 
+#include "base/assert.hpp"
+
 namespace grapevine::transport {
 
 void Streams::connect(const base::EndpointId& peer) {
@@ -78,6 +80,14 @@ StreamTable::StreamTable(const node::Context& context, quic::Endpoint& endpoint,
               tell_up(peer);
       }) {}
 
+void StreamTable::add(StreamService& service) {
+    for (unsigned next = 0; next <= std::numeric_limits<std::uint8_t>::max(); ++next) {
+        const auto takes = [tag = static_cast<std::uint8_t>(next)](const auto* one) { return one->takes_stream(tag); };
+        GRAPEVINE_ASSERT(!takes(&service) || std::ranges::none_of(services_, takes), "two services take one tag");
+    }
+    services_.push_back(&service);
+}
+
 std::size_t StreamTable::index_of(const StreamService& service) const {
     return static_cast<std::size_t>(std::ranges::find(services_, &service) - services_.begin());
 }
@@ -93,12 +103,18 @@ bool StreamTable::on_event(const quic::Event& event, base::TimePoint now) {
                     if (it == streams_.end()) return adopt(e, now);
                 if (it == streams_.end()) return false;
                 const node::Kernel::Input input(kernel_, now);
-                if constexpr (std::is_same_v<E, quic::StreamData>) it->second.owner->on_data(e);
-                if constexpr (std::is_same_v<E, quic::StreamWritable>) it->second.owner->on_writable(id);
-                if constexpr (std::is_same_v<E, quic::StreamReset>) it->second.owner->on_reset(e);
-                if constexpr (std::is_same_v<E, quic::StreamStopped>) it->second.owner->on_stopped(e);
+                StreamService* const owner = it->second.owner;
+                if constexpr (std::is_same_v<E, quic::StreamData>) on_data(e);
                 if constexpr (std::is_same_v<E, quic::StreamClosed>) close(id);
+                if (owner == nullptr) return true;
+                if constexpr (std::is_same_v<E, quic::StreamWritable>) owner->on_writable(id);
+                if constexpr (std::is_same_v<E, quic::StreamReset>) owner->on_reset(e);
+                if constexpr (std::is_same_v<E, quic::StreamStopped>) owner->on_stopped(e);
                 return true;
+            } else if constexpr (std::is_same_v<E, quic::StreamsAvailable>) {
+                const node::Kernel::Input input(kernel_, now);
+                for (StreamService* service : services_)
+                    service->on_streams_available(e.connection);
             }
             return false;
         },
@@ -109,20 +125,25 @@ bool StreamTable::adopt(const quic::StreamData& event, base::TimePoint now) {
     if (event.data.empty()) return false;
     const std::uint8_t tag = event.data.front();
     const auto service = std::ranges::find_if(services_, [&](const auto* one) { return one->takes_stream(tag); });
-    const auto sender = service == services_.end() ? std::nullopt : sessions_.hand_over(event);
+    if (service == services_.end() && tag < kFirstServiceTag) return false;
+    const auto sender = sessions_.hand_over(event);
     if (!sender) return false;
     const node::Kernel::Input input(kernel_, now);
     const StreamId id{event.connection, event.stream};
-    streams_[id] = {*service};
-    if ((*service)->on_incoming(id, *sender, tag)) {
-        (*service)->on_data(event);
-        return true;
+    streams_[id] = {service == services_.end() ? nullptr : *service};
+    if (service == services_.end() || !(*service)->on_incoming(id, *sender, tag)) {
+        streams_[id].owner = nullptr;
+        endpoint_.reset_stream(id.connection, id.stream, kCloseRefused);
+        endpoint_.stop_sending(id.connection, id.stream, kCloseRefused);
+        let_idle(id);
     }
-    endpoint_.reset_stream(id.connection, id.stream, kCloseRefused);
-    endpoint_.stop_sending(id.connection, id.stream, kCloseRefused);
-    let_idle(id);
-    streams_.erase(id);
+    on_data(event);
     return true;
+}
+
+void StreamTable::on_data(const quic::StreamData& event) {
+    if (StreamService* owner = streams_.at({event.connection, event.stream}).owner) return owner->on_data(event);
+    endpoint_.consume(event.connection, event.stream, event.data.size());
 }
 
 void StreamTable::let_idle(StreamId id) {
@@ -133,7 +154,7 @@ void StreamTable::let_idle(StreamId id) {
 
 void StreamTable::close(StreamId id) {
     let_idle(id);
-    streams_.extract(id).mapped().owner->on_closed(id);
+    if (StreamService* owner = streams_.extract(id).mapped().owner) owner->on_closed(id);
 }
 
 // A session that nobody holds any more was asked for just before another one ended.

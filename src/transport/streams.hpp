@@ -5,8 +5,11 @@
 // steps.
 //
 // The first byte that the opener writes is a tag, which tells the other side which service the stream is for. Tags
-// below kFirstServiceTag belong to the frames of src/wire. The peer is authenticated, and admitted if the mesh is
-// closed.
+// below kFirstServiceTag belong to the frames of src/wire. A stream with a higher tag that no service takes is reset.
+// The peer is authenticated, and admitted if the mesh is closed. A session has at most 100 streams of each side at a
+// time, for all services together. No stream has a timeout.
+//
+// SessionUp, SessionDown and Sender are in session_types.hpp, the events of streams in quic/quic_types.hpp.
 
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +30,7 @@ namespace grapevine::transport {
 
 inline constexpr std::uint8_t kFirstServiceTag = 0x60;
 
-// Never used twice. Calls with the id of a stream that is closed do nothing, or fail.
+// Never used twice. Calls with the id of a stream that is closed do nothing, or fail, except for consume().
 struct StreamId {
     quic::ConnectionRef connection;
     quic::StreamRef stream;
@@ -43,6 +46,8 @@ public:
     virtual void on_session_up(const SessionUp& /*session*/) {}
     // That session could not be made, or has ended. It counts as released.
     virtual void on_session_down(const SessionDown& /*session*/) {}
+    // After Streams::open() has failed because the peer allowed no more streams.
+    virtual void on_streams_available(quic::ConnectionRef /*connection*/) {}
     // Any session has ended, whoever dialled it. on_closed() follows for each of its streams.
     virtual void on_session_ended(quic::ConnectionRef /*connection*/) {}
 
@@ -55,7 +60,7 @@ public:
     virtual void on_data(const quic::StreamData& event) = 0;
     // After Streams::write() took less than it was given.
     virtual void on_writable(StreamId /*stream*/) {}
-    // The peer has aborted what it sends; or asks us to abort what we send.
+    // The peer has aborted what it sends; or asks us to abort what we send. Our direction stays open until we end it.
     virtual void on_reset(const quic::StreamReset& /*event*/) {}
     virtual void on_stopped(const quic::StreamStopped& /*event*/) {}
     // Once for each stream: both directions have ended, or its session has.
@@ -77,7 +82,8 @@ public:
     Streams(StreamTable& table, StreamService& owner) : table_(table), owner_(owner) {}
 
     // Dials the peer if need be, and keeps the session until release(). on_session_up() follows, unless this service
-    // was told of the session before; or on_session_down(). The peer must not be this node itself.
+    // was told of the session before; or on_session_down(). The peer must not be this node itself. Calls are not
+    // counted: one release() undoes all of this service.
     void connect(const base::EndpointId& peer);
     void release(const base::EndpointId& peer);
     // The session that on_session_up() has told of, while it lasts.
@@ -87,8 +93,10 @@ public:
 
     // Errors: the session is gone, or the peer allows no more streams at present.
     base::Result<StreamId> open(quic::ConnectionRef connection);
-    // Copies as much as flow control allows, and returns how much that was. `last` counts only if all was taken.
+    // Copies as much as the stream's send buffer takes (quic::Limits::send_buffer_bytes), and returns how much that
+    // was. If it was less than all, `last` is ignored, and on_writable() follows.
     base::Result<std::size_t> write(StreamId id, base::ByteView data, node::Last last = node::Last::no);
+    // Needed for each byte received, also if it is discarded: until then the stream counts against the peer's limit.
     void consume(StreamId id, std::size_t bytes);
     // Aborts what we send; or asks the peer to abort what it sends.
     void reset(StreamId id, std::uint64_t code);
@@ -107,7 +115,8 @@ public:
     // All outlive this. What the sessions have to report goes to `out`.
     StreamTable(const node::Context& context, quic::Endpoint& endpoint, MeshSessions& sessions, SessionEffects& out);
 
-    void add(StreamService& service) { services_.push_back(&service); }
+    // Asserts that no other service takes one of its tags.
+    void add(StreamService& service);
 
     // False: the event is not about a stream of a service.
     bool on_event(const quic::Event& event, base::TimePoint now);
@@ -122,7 +131,7 @@ public:
 private:
     friend class Streams;
     struct Entry {
-        StreamService* owner = nullptr;
+        StreamService* owner = nullptr;  // Null: the stream was refused, and its data is discarded.
         bool holds_session = true;
     };
     struct Dialled {
@@ -132,6 +141,7 @@ private:
 
     [[nodiscard]] std::size_t index_of(const StreamService& service) const;
     bool adopt(const quic::StreamData& event, base::TimePoint now);
+    void on_data(const quic::StreamData& event);
     void tell_up(const base::EndpointId& peer);
     void let_idle(StreamId id);
     void close(StreamId id);

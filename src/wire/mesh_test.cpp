@@ -88,7 +88,7 @@ std::vector<Vector> traced_vectors() {
         {"ping", Ping{300, context}, concat({"10 24 ac02", kContextHex})},
         {"pong", Pong{300, context, times}, concat({"11 35 ac02", kContextHex, answer})},
         {"pong of nobody's span", Pong{300, {}, times}, concat({"11 14 ac02 00", answer})},
-        {"sync", turn, concat({"20 25 00 00 00", kContextHex})},
+        {"sync", turn, concat({"20 26 00 00 00 00", kContextHex})},
         {"resolve", Resolve{"a", 1, context}, concat({"21 25 01 61 01", kContextHex})},
         {"resolved", Resolved{ResolveCode::busy, {}, "", context, times},
          concat({"22 36 05 00 00", kContextHex, answer})},
