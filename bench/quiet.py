@@ -1,19 +1,24 @@
 #!/usr/bin/env python3
 """Two idle meshes of nine for some minutes: nobody may be reported dead, stale or gone. With --loss N the same in a
-network namespace of its own, whose loopback loses N percent of all UDP datagrams (needs root, unshare, ip and nft)."""
+network namespace of its own, whose loopback loses N percent of all UDP datagrams (needs root, unshare, ip and nft).
+With --starve N one node of each mesh gets N percent of a core, which it shares with a busy process (needs root)."""
 
 import collections
+import contextlib
 import os
 import re
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import figures
 import meshes
 
 INSIDE = 'GRAPEVINE_BENCH_IN_NAMESPACE'
 REPORT_EVERY_S = 30
+CGROUPS = Path('/sys/fs/cgroup')
+CGROUP_PERIOD_US = 100_000
 
 
 def enter_namespace(options):
@@ -38,10 +43,43 @@ def lost():
     return tuple(int(count) for count in re.findall(r'packets (\d+)', listing.stdout))
 
 
+@contextlib.contextmanager
+def starved(node, percent):
+    """Holds the node in a cgroup whose CPU quota a busy process uses up. Yields the cgroup's folder."""
+    is_v1 = (CGROUPS / 'cpu/cpu.cfs_quota_us').exists()
+    parent = CGROUPS / 'cpu' if is_v1 else CGROUPS
+    group = parent / f'grapevine-bench-{node.process.pid}'
+    quota = CGROUP_PERIOD_US * percent // 100
+    group.mkdir()
+    busy = subprocess.Popen(['sh', '-c', 'while :; do :; done'], preexec_fn=meshes.die_with_parent)
+    try:
+        if is_v1:
+            (group / 'cpu.cfs_period_us').write_text(str(CGROUP_PERIOD_US))
+            (group / 'cpu.cfs_quota_us').write_text(str(quota))
+        else:
+            (group / 'cpu.max').write_text(f'{quota} {CGROUP_PERIOD_US}')
+        for pid in (busy.pid, node.process.pid):
+            (group / 'cgroup.procs').write_text(str(pid))
+        yield group
+    finally:
+        busy.kill()
+        busy.wait()
+        for pid in (group / 'cgroup.procs').read_text().split():
+            (parent / 'cgroup.procs').write_text(pid)
+        group.rmdir()
+
+
+def throttled_share(group):
+    """The share of its periods in which the cgroup ran out of CPU time."""
+    counts = dict(line.split() for line in (group / 'cpu.stat').read_text().splitlines())
+    return int(counts['nr_throttled']) / max(int(counts['nr_periods']), 1)
+
+
 def main():
     parser = figures.parser(__doc__)
     parser.add_argument('--minutes', type=float, default=10, help='how long (default 10)')
     parser.add_argument('--loss', type=int, default=0, help='percent of datagrams to lose (default 0)')
+    parser.add_argument('--starve', type=int, default=0, help='percent of a core for one node of each mesh')
     options = parser.parse_args()
     if options.loss and os.environ.get(INSIDE) != str(options.loss):
         enter_namespace(options)
@@ -54,11 +92,16 @@ def main():
         report.fail('the meshes did not converge')
     lab.events.clear()
     seconds = options.minutes * 60
-    while seconds > 0:
-        lab.rest(min(REPORT_EVERY_S, seconds))
-        seconds -= REPORT_EVERY_S
-        counts = collections.Counter(event['event'] for _, _, event in lab.events)
-        report.say(f'{max(seconds, 0):.0f} s left: {dict(counts)}')
+    with contextlib.ExitStack() as stack:
+        victims = [lab.mesh(name)[-1] for name in ('mesh1', 'mesh2')] if options.starve else []
+        groups = [stack.enter_context(starved(node, options.starve)) for node in victims]
+        while seconds > 0:
+            lab.rest(min(REPORT_EVERY_S, seconds))
+            seconds -= REPORT_EVERY_S
+            counts = collections.Counter(event['event'] for _, _, event in lab.events)
+            report.say(f'{max(seconds, 0):.0f} s left: {dict(counts)}')
+        if groups:
+            report.add('periods_throttled_percent', 100 * min(map(throttled_share, groups)), '%')
     counts = collections.Counter(event['event'] for _, _, event in lab.events)
     report.add('minutes', options.minutes)
     if options.loss:

@@ -114,7 +114,7 @@ def check_publications(fabric, mesh):
     members = fabric.of(mesh)
 
     def fetched(node):
-        return json.loads(node.ask("status", "--json").stdout)["figures"]["publications.fetched"]
+        return json.loads(node.ask("status", "--json").stdout)["counters"]["publications.fetched"]
 
     before = {node.name: fetched(node) for node in members}
     for node in members:

@@ -33,7 +33,7 @@ public:
             case 1: return peer_.say(link_, gossip_of(notice()));
             case 2:
             case 3:
-            case 4: return peer_.say(link_, gossip_of(statement()));
+            case 4: return peer_.say(link_, gossip_of(signed_message()));
             default: return peer_.say(link_, topic, altered(wire::encode(topic_message(kind % 16 - 5))));
         }
     }
@@ -99,7 +99,7 @@ private:
         }
     }
 
-    base::Bytes statement() {
+    base::Bytes signed_message() {
         constexpr std::string_view kDomain = "grapevine statement 1";
         if (rng_.chance(0.5)) {
             const wire::Accusation claim{1, mesh_, any_node().id, any_sequence(),
@@ -160,7 +160,7 @@ private:
             case 4: return wire::Echo{base::Bytes(rng_.index(200), 'x')};
             case 5: return wire::SyncTurn{{{{}, wire::Fingerprint{}}}, {id}, {}};
             case 6: return wire::SyncTurn{{{{}, std::vector<wire::KnownEntry>{{id, any_sequence()}}}}, {}, {}};
-            case 7: return wire::SyncTurn{{}, {id}, {statement()}};
+            case 7: return wire::SyncTurn{{}, {id}, {signed_message()}};
             case 8: return wire::Resolve{any_name(), static_cast<std::uint8_t>(rng_.below(4))};
             case 9: return wire::Resolved{wire::ResolveCode::found, {{1, digest_of(peer_)}}, ""};
             case 10: return wire::Revocations{peer_.ticket};
@@ -192,7 +192,7 @@ private:
             peer_.deliver(link_, altered_frame(rng_.chance(0.5) ? wire::encode(wire::Window{1, 1})
                                                                 : wire::encode(wire::Outcome{})));
         } else {
-            message.payload = wire::encode(wire::ChunkQuestion{});
+            message.payload = wire::encode(wire::ChunkQuery{});
             peer_.deliver(link_, altered_frame(wire::encode(message)));
         }
     }

@@ -85,7 +85,7 @@ void replay(HostilePeer& peer, HostileLink& link) {
     const base::Bytes& content = overheard[peer.campaign.rng.index(overheard.size())];
     if (link.is_gossip)
         peer.say(link, gossip_of(content));
-    else if (content.size() <= wire::kStatementMax)
+    else if (content.size() <= wire::kSignedMessageMax)
         peer.ask(link, wire::encode(wire::SyncTurn{{}, {}, {content}}));
 }
 
@@ -125,7 +125,7 @@ void ask_for_pieces(HostilePeer& peer, HostileLink& link) {
     request.kind = wire::MessageKind::request;
     request.time_left_ms = 5000;
     request.name = wire::chunk_target(link.node);
-    request.payload = wire::encode(wire::ChunkQuestion{kHash, 0, wire::kChunkMax});
+    request.payload = wire::encode(wire::ChunkQuery{kHash, 0, wire::kChunkMax});
     for (int piece = 0; piece < 8; ++piece) {
         request.sequence = wire::MessageSequence{++link.messages};
         peer.deliver(link, wire::encode(request));

@@ -192,7 +192,7 @@ std::optional<chaos::View> ChaosCluster::ask(const std::string& name) {
         view.members.push_back(std::move(known));
     }
     for (const auto& row : stack.neighbors(now()))
-        if (const auto other = world_.find(row.id)) view.neighbors.push_back({members_[*other].name, row.way});
+        if (const auto other = world_.find(row.id)) view.neighbors.push_back({members_[*other].name, row.remote_text});
     member.health->check(stack, *member.board, now());
     for (const auto& issue : member.board->issues())
         view.issues.emplace_back(telemetry::name(issue.code));

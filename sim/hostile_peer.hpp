@@ -115,7 +115,7 @@ base::Bytes digest_of(const HostilePeer& peer);
 // A hello on a session; a Join and a digest on a gossip link.
 void introduce(HostilePeer& peer, HostileLink& link);
 
-// Says a valid frame, or a signed statement, that `choices` picks, after changing it by `edits`: three bytes each, for
+// Says a valid frame, or a signed message, that `choices` picks, after changing it by `edits`: three bytes each, for
 // how, where and to what. Lengths and signatures are made afterwards, so that the node reads on.
 void say_altered(HostilePeer& peer, HostileLink& link, std::uint8_t kind, base::Rng& choices, base::ByteView edits);
 

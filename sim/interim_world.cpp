@@ -112,10 +112,10 @@ void InterimWorld::on_deadline(std::size_t node) {
 
 void InterimWorld::flush(std::size_t node, const directory::Effects& effects) {
     for (const directory::Effect& effect : effects) {
-        const auto* statement = std::get_if<directory::BroadcastStatement>(&effect);
-        if (statement == nullptr) continue;
+        const auto* signed_message = std::get_if<directory::BroadcastSignedMessage>(&effect);
+        if (signed_message == nullptr) continue;
         ++said_;
-        (void)network_.broadcast(node, statement->envelope);
+        (void)network_.broadcast(node, signed_message->envelope);
     }
     network_.reschedule(node);
 }

@@ -96,7 +96,7 @@ bool LargeMesh::is_whole() {
 std::uint64_t LargeMesh::total(std::string_view figure) const {
     std::uint64_t sum = 0;
     for (const std::size_t node : running())
-        sum += world_.figure(node, figure);
+        sum += world_.counter(node, figure);
     return sum;
 }
 

@@ -27,9 +27,9 @@ protected:
     base::SocketAddr seen(std::size_t node) { return send(node, addr(0))->from; }
     // Who gets what a node sends; absent: nobody.
     std::optional<std::size_t> receiver(std::size_t from, const base::SocketAddr& to) {
-        const auto way = send(from, to);
-        if (!way || !way->nat) return way ? std::optional(way->to) : std::nullopt;
-        const auto arrival = boxes_.arrive(*way->nat, to, way->from, kNow);
+        const auto hop = send(from, to);
+        if (!hop || !hop->nat) return hop ? std::optional(hop->to) : std::nullopt;
+        const auto arrival = boxes_.arrive(*hop->nat, to, hop->from, kNow);
         return arrival ? std::optional(arrival->node) : std::nullopt;
     }
 

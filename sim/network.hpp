@@ -15,7 +15,7 @@
 //  7. What goes through a relay takes the latency of both legs. Of the other rules, only partitions (each part has a
 //     relay of its own, as it were) and slow nodes apply: the relay's connections are TCP.
 //  8. A hurt link adds its delay to what passes between two nodes, in both directions, and loses packets with its own
-//     probability; this holds for every way between them, also through relays.
+//     probability; this holds for every path between them, also through relays.
 // Nodes are numbered from 0 in the order in which they were added. Not the network's business: whether a node is up.
 
 #include <algorithm>
@@ -56,7 +56,7 @@ struct Fate {
     std::optional<base::Duration> copy;
 };
 
-// Rule 8. A loss of 1 cuts the link.
+// A loss of 1 cuts the link.
 struct LinkFault {
     base::Duration delay{};
     double loss = 0.0;
@@ -75,7 +75,7 @@ public:
     Network(const NetworkConfig& config, std::uint64_t seed);
 
     Fate send(std::size_t from, std::size_t to, std::size_t bytes, base::TimePoint now);
-    // Rule 7. Relays are numbered from 0, too.
+    // Relays are numbered from 0, too.
     Fate send_relayed(std::size_t from, std::size_t relay, std::size_t to, std::size_t bytes, base::TimePoint now);
 
     // The constant latency of a pair, slowness included.

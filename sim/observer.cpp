@@ -247,7 +247,7 @@ std::uint64_t Observer::payload_received(const base::TopicId& topic) const {
     std::uint64_t sum = 0;
     const std::string figure = "topic." + topic.short_hex() + ".payload_received";
     for (std::size_t node = 0; node < world_.size(); ++node)
-        if (world_.power(node) != Power::off) sum += world_.figure(node, figure);
+        if (world_.power(node) != Power::off) sum += world_.counter(node, figure);
     return sum;
 }
 

@@ -22,7 +22,7 @@ constexpr base::Duration kRestAfter = 60s;
 // Invariant 4: the most in so long a time. Searches for a direct path go on, and begin anew with each connection. Where
 // one probe causes the next, there are thousands.
 constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
-    {{"paths.questions_sent", 600}, {"directory.emitted_urgent", 4}}};
+    {{"paths.challenges_sent", 600}, {"directory.emitted_urgent", 4}}};
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
 
 // What one worker sends to the other, one after the other, each until it succeeds.

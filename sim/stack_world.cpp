@@ -214,11 +214,11 @@ void StackWorld::send_batch(std::size_t node, const quic::Transmit& batch) {
     base::SocketAddr from = machine(node).addr;
     if (stacks_[node] && stacks_[node]->side_ports().contains(batch.local.port)) from.port = batch.local.port;
     if (third_parties_.contains(base::host_of(batch.remote))) reflected_[node] += batch.payload.size();
-    const auto way = middleboxes_.depart(node, from, batch.remote, now());
+    const auto hop = middleboxes_.depart(node, from, batch.remote, now());
     for_each_datagram(batch, [&](base::ByteView bytes) {
-        if (!way) return lose(node, bytes.size());
-        DatagramBody body{way->from, batch.remote, batch.ecn, {bytes.begin(), bytes.end()}, way->nat, std::nullopt};
-        (void)transmit({node, way->to, 0, std::move(body)}, bytes.size());
+        if (!hop) return lose(node, bytes.size());
+        DatagramBody body{hop->from, batch.remote, batch.ecn, {bytes.begin(), bytes.end()}, hop->nat, std::nullopt};
+        (void)transmit({node, hop->to, 0, std::move(body)}, bytes.size());
     });
 }
 
@@ -240,7 +240,7 @@ bool StackWorld::let_in(Packet& packet) {
     if (body.nat) {
         const auto arrival = middleboxes_.arrive(*body.nat, body.to, body.from, now());
         if (!arrival) return false;
-        // The way to another machine behind it was not yet judged by the network.
+        // The path to another machine behind it was not yet judged by the network.
         if (arrival->node != packet.to && !network().is_open(packet.from, arrival->node)) return false;
         packet.to = arrival->node;
         body.to = arrival->at;

@@ -213,24 +213,24 @@ void TopicNetwork::notify() {
 void TopicNetwork::send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message) {
     const auto to = find(peer);
     if (!to) return fail(from, peer, 0, config_.dial_fails);
-    Link& way = link(from, *to);
+    Link& edge = link(from, *to);
     Node& receiver = nodes_[*to];
     const base::Duration latency = network_.latency(from, *to);
-    if (!way.open) {
-        const bool believes = now_ < way.believed_to && nodes_[from].started < way.broken_at;
-        if (believes) charge(from, *to, way, message);
+    if (!edge.open) {
+        const bool believes = now_ < edge.believed_to && nodes_[from].started < edge.broken_at;
+        if (believes) charge(from, *to, edge, message);
         if (!believes && receiver.runs) {
-            way = {true, way.generation + 1, now_ + 2 * latency, {}, {}, {}};
+            edge = {true, edge.generation + 1, now_ + 2 * latency, {}, {}, {}};
             nodes_[from].connected.insert(*to);
             receiver.connected.insert(from);
             ++cost_.connections;
         } else {
-            if (!believes || receiver.runs) fail(from, peer, way.generation, 2 * latency);
+            if (!believes || receiver.runs) fail(from, peer, edge.generation, 2 * latency);
             return;
         }
     }
-    charge(from, *to, way, message);
-    queue_.push(std::max(now_, way.ready_at) + latency, {*to, Arrival{from, receiver.life, message}});
+    charge(from, *to, edge, message);
+    queue_.push(std::max(now_, edge.ready_at) + latency, {*to, Arrival{from, receiver.life, message}});
 }
 
 void TopicNetwork::charge(std::size_t from, std::size_t to, Link& link, const wire::TopicMessage& message) {

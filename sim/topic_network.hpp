@@ -68,7 +68,6 @@ public:
     virtual void on_delivered(std::size_t node, const broadcast::Deliver& message) = 0;
     virtual void on_neighbor_up(std::size_t node, const base::EndpointId& peer) = 0;
     virtual void on_neighbor_down(std::size_t node, const base::EndpointId& peer) = 0;
-    // Rule 4.
     virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::TopicMessage& /*message*/) {}
     // The owner's own deadline for this node; after on_deadline it lies in the future.
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;

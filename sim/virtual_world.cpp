@@ -346,7 +346,7 @@ std::optional<std::size_t> World::at_ip(base::SocketAddr addr) const {
     return is_same ? std::optional(it->second) : std::nullopt;
 }
 
-std::uint64_t World::figure(std::size_t node, std::string_view name) const {
+std::uint64_t World::counter(std::size_t node, std::string_view name) const {
     for (const auto& figure : named_counters(node))
         if (figure.name == name) return figure.value;
     return 0;
@@ -373,7 +373,7 @@ std::optional<node::MeshConfig> World::mesh_config(std::size_t node) {
     mesh.mesh = *spec.mesh;
     mesh.type = spec.type;
     mesh.verified = &verified_;
-    mesh.statements = &statements_;
+    mesh.signed_messages = &signed_messages_;
     mesh.seeds = seed_addrs(node);
     if (spec.staleness) mesh.staleness = *spec.staleness;
     const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch() + spec.clock_skew);

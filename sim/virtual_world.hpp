@@ -30,7 +30,7 @@
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
 #include "base/socket_addr.hpp"
-#include "directory/statement_pool.hpp"
+#include "directory/signed_message_pool.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
 #include "sim/cpu.hpp"
@@ -89,7 +89,7 @@ public:
     // Makes a core, and gives its number. Any number of nodes can be put on it; absent: the node needs none again.
     std::size_t add_core(CoreShare share);
     void set_core(std::size_t node, std::optional<std::size_t> core);
-    // Ends all processes that still run (rule 5).
+    // Ends all processes that still run.
     void stop_all();
     void run_until(base::TimePoint end);
     // Runs until `done` says so after an event, at most until `end`. True if it did.
@@ -103,7 +103,7 @@ public:
     // Views of a running node.
     [[nodiscard]] virtual std::vector<node::DirectoryRow> directory(std::size_t node) const = 0;
     [[nodiscard]] virtual std::vector<node::NamedCounter> named_counters(std::size_t node) const = 0;
-    [[nodiscard]] std::uint64_t figure(std::size_t node, std::string_view name) const;
+    [[nodiscard]] std::uint64_t counter(std::size_t node, std::string_view name) const;
 
     [[nodiscard]] std::size_t size() const { return machines_.size(); }
     [[nodiscard]] base::TimePoint now() const { return now_; }
@@ -120,7 +120,7 @@ public:
     [[nodiscard]] base::Rng& rng() { return rng_; }
     [[nodiscard]] std::uint64_t trace_hash() const { return hash_; }
     [[nodiscard]] std::uint64_t events() const { return events_; }
-    // Faults of rules 4 and 5, one line each.
+    // What the nodes did wrong, one line each.
     [[nodiscard]] const std::vector<std::string>& faults() const { return faults_; }
 
     // The node's wall clock is set to be this far ahead of the true time; it learns nothing of that.
@@ -228,7 +228,7 @@ private:
 
     Network network_;
     base::Rng rng_;
-    directory::StatementPool statements_;
+    directory::SignedMessagePool signed_messages_;
     base::VerificationMemo verified_;  // All nodes live in this process.
     base::TimePoint now_{};
     std::optional<telemetry::RecorderConfig> recording_;

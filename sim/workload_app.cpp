@@ -37,7 +37,7 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                    [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
                    [&](const stack::FabricReport& e) {
                        if (const auto* done = std::get_if<fabric::Done>(&e))
-                           judge_.end(Promise::question, self, done->question.value, now());
+                           judge_.end(Promise::query, self, done->query.value, now());
                        if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
                            judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
                    },

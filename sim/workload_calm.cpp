@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kServiceMax = 15s;  // For a request and a publication in a healed mesh.
-// Where a gateway was is answered from caches for 30 s (fabric/question.hpp), and then it is dialled.
+// Where a gateway was is answered from caches for 30 s (fabric/query.hpp), and then it is dialled.
 constexpr base::Duration kWatchMax = 45s;
 // A false gateway that was heard first keeps the name of a mesh until its summary is stale; then comes a refresh.
 constexpr base::Duration kWatchAfterLiesMax = 5min;
@@ -157,7 +157,7 @@ void Workload::wait_for(const std::vector<std::pair<Life, std::uint64_t>>& asked
 }
 
 // In each mesh, one node hears nothing of another one, which handles its message, until their session has ended. Then
-// the outcome must be told again (rule 6 of the judge), unless the receiver was taken for dead.
+// the outcome must be told again, unless the receiver was taken for dead.
 void Workload::check_lost_acknowledgements() {
     std::vector<std::pair<std::size_t, std::size_t>> pairs;
     for (std::size_t node = 0; node + 1 < size(); ++node)

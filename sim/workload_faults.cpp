@@ -179,7 +179,7 @@ std::string block(Workload& w, std::size_t node, base::Rng& rng) {
     w.world().network().block(node, other);
     const base::Duration length = rng.between(200ms, 8s);
     w.later(length, [&w, node, other] { w.world().network().unblock(node, other); });
-    return "its way to node " + std::to_string(other) + " for " + std::to_string(length / 1ms) + " ms";
+    return "its path to node " + std::to_string(other) + " for " + std::to_string(length / 1ms) + " ms";
 }
 
 std::string slow(Workload& w, std::size_t node, base::Rng& rng) {

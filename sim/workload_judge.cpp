@@ -32,7 +32,7 @@ std::string to_text(const Life& life) {
 std::string_view name(Promise promise) {
     switch (promise) {
         case Promise::message: return "message";
-        case Promise::question: return "question";
+        case Promise::query: return "query";
         case Promise::ping: return "ping";
         case Promise::stream: return "stream";
         case Promise::connection: return "connection";
@@ -124,7 +124,6 @@ void WorkloadJudge::submitted(const Life& from, const base::EndpointId& id, cons
         find(to_text(from) + ": two messages have one id");
 }
 
-// Rules 2 to 5.
 void WorkloadJudge::handled(const Life& by, const delivery::Handle& handle) {
     const Key key{handle.from, handle.message};
     const auto found = sent_.find(key);
@@ -173,7 +172,6 @@ void WorkloadJudge::finished(const Life& from, const delivery::Finished& end_, b
              ms_text(now - sent.done_at) + " before");
 }
 
-// Rule 6.
 bool WorkloadJudge::should_have_learnt(const Sent& sent, base::TimePoint now) const {
     return well_since_ && sent.done && sent.end->ending == delivery::Ending::deadline &&
            now - std::max(*well_since_, sent.done_at) >= kTellMax && !gone_.contains(sent.done_by);

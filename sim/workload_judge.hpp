@@ -3,7 +3,7 @@
 // The model beside a workload: what was promised to the application of each node, and what it heard of that.
 //
 // Rules
-//  1. What is asked has exactly one outcome, by its time: a message by its deadline, a question, a ping, the end of a
+//  1. What is asked has exactly one outcome, by its time: a message by its deadline, a query, a ping, the end of a
 //     stream and of a connection likewise. A process that crashes is owed nothing more; one that leaves is owed all of
 //     it before it is gone.
 //  2. A message that ended `acknowledged` was handled, and its handler said so. One that is said not to have been
@@ -42,7 +42,7 @@ struct Life {
 std::string to_text(const Life& life);
 
 // What an application waits for.
-enum class Promise : std::uint8_t { message, question, ping, stream, connection, goodbye };
+enum class Promise : std::uint8_t { message, query, ping, stream, connection, goodbye };
 std::string_view name(Promise promise);
 
 struct Letter {
@@ -75,7 +75,7 @@ public:
     void answered(const Life& by, const delivery::Handle& handle, delivery::Disposition verdict, base::TimePoint now);
     void finished(const Life& from, const delivery::Finished& end, base::TimePoint now);
 
-    // No fault is at work any more, and all have found each other again (rule 6).
+    // No fault is at work any more, and all have found each other again.
     void on_well(base::TimePoint now) { well_since_ = now; }
     void expect_acknowledged(const Life& from, std::uint64_t sequence);
     // Something that is due before `until`.

@@ -1,4 +1,4 @@
-// Operations of a workload: questions, views, watching, load, tickets.
+// Operations of a workload: queries, views, watching, load, tickets.
 
 #include <algorithm>
 
@@ -19,8 +19,8 @@ constexpr base::Duration kPingDeadline = 5s;  // As stack.hpp says.
 std::string ask(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string name = w.random_name(node, rng);
     const base::TimePoint deadline = w.now() + rng.between(50ms, 6s);
-    const auto question = w.stack(node).services()->lookup.ask(name, deadline, w.now());
-    w.judge().begin(Promise::question, w.life(node), question.value, deadline, name);
+    const auto query = w.stack(node).services()->lookup.ask(name, deadline, w.now());
+    w.judge().begin(Promise::query, w.life(node), query.value, deadline, name);
     return name;
 }
 
@@ -78,7 +78,7 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     expect(!stack.named_counters().empty() && !stack.metrics(now).empty(), "it has no figures");
     // Attackers make true alarms about their connections; the world judges all others.
     expect(was_attacked || stack.leak_limits().broken() == 0, "an invariant of its ledger is broken");
-    expect(w.world().figure(node, "delivery.handed_over") == w.app(node).handed,
+    expect(w.world().counter(node, "delivery.handed_over") == w.app(node).handed,
            "its counters say that its handlers were given something else than they were");
     return std::to_string(rows.size()) + " members";
 }

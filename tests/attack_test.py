@@ -22,7 +22,7 @@ REFUSED = {
 def case_of(attack):
     def case(home):
         result = attacks.measure(home, attack, seconds=10)
-        figures = result.pop("figures")
+        figures = result.pop("counters")
         assert figures[0][REFUSED[attack]] > 0, result
         assert (result["members"], result["false_deaths"]) == (attacks.NODES, 0), result
         assert result["join_s"] is not None, result

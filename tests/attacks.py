@@ -67,7 +67,7 @@ class Node(cli.Program):
         return {row["id"] for row in self.ask({"op": "ls"})["nodes"]}
 
     def figures(self):
-        return self.ask({"op": "status"})["figures"]
+        return self.ask({"op": "status"})["counters"]
 
     def cpu_s(self):
         return int(Path(f"/proc/{self.proc.pid}/schedstat").read_text().split()[0]) / 1e9
@@ -198,7 +198,7 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
             "false_deaths": sum(event["id"] in honest for log in logs for event in events(log, "died")),
             "peak_mb": max(node.peak_mb() for node in nodes),
             "cores": max((node.cpu_s() - cpu) / took for node, cpu in zip(nodes, cpu_before)),
-            "figures": [node.figures() for node in nodes],
+            "counters": [node.figures() for node in nodes],
         }
         attacker.end()
         last = attacker.event("ended")

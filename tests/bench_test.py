@@ -36,7 +36,7 @@ class Meshes:
 
     def submitted(self):
         status = json.loads(cli.run(self.home, "status", "--json", "--data-dir", self.source["data_dir"])[1])
-        return sum(value for name, value in status["figures"].items() if name.startswith("delivery.ended."))
+        return sum(value for name, value in status["counters"].items() if name.startswith("delivery.ended."))
 
 
 def an_open_loop_sends_what_is_due(meshes):

@@ -21,7 +21,7 @@ def survivors_notice(home):
             result = up.chaos("run", primitive, "--kernel")
             assert result["verdict"] == "passed" and not rules(), (result, rules())
         for node in up.first:
-            figures = ask_node(node["data_dir"], {"op": "status"})["figures"]
+            figures = ask_node(node["data_dir"], {"op": "status"})["counters"]
             assert not any(count for name, count in figures.items() if name.startswith("faults.")), "a node did it itself"
         assert "leave out --kernel" in up.chaos("run", "slow-link", "--kernel", code=3)["why"]
 

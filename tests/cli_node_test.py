@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 import cli_support as cli
 
@@ -32,7 +33,9 @@ def ready_then_leaves(home):
         ready = json.loads(node.line())
         assert set(ready) == {"event", "name", "id", "ticket", "addrs"}, ready
         assert ready["name"] == "m1.broker." + ready["id"][:6] and ready["ticket"].startswith("endpoint"), ready
+        begun = time.monotonic()
         assert node.end(signal.SIGTERM) == 0, node.errors()
+        assert time.monotonic() - begun < 2.5, "leaving takes 1.5 s at most"
     assert (home / "d" / "key").stat().st_mode & 0o777 == 0o600
 
 

@@ -145,7 +145,7 @@ def a_broker_that_leaves_loses_nothing(meshes):
 def the_figures_and_the_ledger_agree(meshes):
     source = meshes.node("mesh1", "gateway")
     status = json.loads(cli.run(meshes.home, "status", "--json", "--data-dir", source["data_dir"])[1])
-    figures = status["figures"]
+    figures = status["counters"]
     assert figures["delivery.ended.acknowledged"] > 10 and figures["delivery.waiting"] == 0, figures
     assert figures["delivery.ended.no_such_node"] == 2 and figures["delivery.ended.unknown_mesh"] == 1, figures
     assert figures["ledger.invariants_broken_ever"] == 0, figures

@@ -128,8 +128,8 @@ def no_third_node_carries_the_payload(meshes):
     finally:
         flows = capture.end() if capture else None
     assert code == 0 and json.loads(out)["peer"] == target["id"], (code, out, err)
-    carried = {n["name"]: meshes.status(n)["figures"]["delivery.bytes_received"]
-               - before[n["id"]]["figures"]["delivery.bytes_received"] for n in meshes.nodes}
+    carried = {n["name"]: meshes.status(n)["counters"]["delivery.bytes_received"]
+               - before[n["id"]]["counters"]["delivery.bytes_received"] for n in meshes.nodes}
     both = {source["name"], target["name"]}
     assert all((carried[name] >= PAYLOAD) == (name in both) and (name in both or carried[name] == 0)
                for name in carried), carried

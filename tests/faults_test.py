@@ -150,7 +150,7 @@ def two_peers_are_parted_and_a_third_sees_both(home):
     with Mesh(home) as mesh:
         with mesh.client(1) as client:
             fault = client.fault(loss=1, peers=[mesh.ids[2]])
-            assert fault["ways"][0]["addrs"], fault
+            assert fault["targets"][0]["addrs"], fault
             assert mesh.rtt_ms(1, 2) is None
             assert mesh.rtt_ms(0, 1) is not None and mesh.rtt_ms(0, 2) is not None
         cli.wait_until(lambda: mesh.rtt_ms(1, 2) is not None, 30, "they reach each other again")
@@ -172,7 +172,7 @@ def a_lossy_link_loses_and_still_delivers(home):
         for _ in range(20):
             answer = mesh.ask(1, "request", name=mesh.ids[0], payload_base64="aGVsbG8=", deadline_ms=30000)
             assert answer["ok"] and answer["ending"] == "acknowledged", answer
-        figures = mesh.ask(0, "status")["figures"]
+        figures = mesh.ask(0, "status")["counters"]
         assert figures["faults.dropped_in"] > 0 and figures["faults.dropped_out"] > 0, figures
 
 
@@ -218,7 +218,7 @@ def a_full_disk_is_survived_and_told(home):
             issues = lambda: {issue["code"] for issue in mesh.ask(0, "health")["issues"]}
             cli.wait_until(lambda: "network_file" in issues(), 30, "it says that it cannot write")
             assert mesh.rtt_ms(1, 0) is not None, "and works"
-            assert mesh.ask(0, "status")["figures"]["log.lines_lost"] > 0, "its log is a file, too"
+            assert mesh.ask(0, "status")["counters"]["log.lines_lost"] > 0, "its log is a file, too"
         cli.wait_until(lambda: "lost: there was no room" in mesh.nodes[0].errors(), 30, "the log goes on")
         mesh.nodes[0].end()
         kept = (mesh.dir(0) / "network").read_text().splitlines()

@@ -159,7 +159,7 @@ def the_command_shows_it(home):
         node.event("ready")
         code, out, err = cli.run(home, "ledger", "--data-dir", home / "d")
         assert code == 0 and "every invariant is kept" in out and "BROKEN" not in out, (code, out, err)
-        for word in ("KIND", "BORN", "ENDED", "ALIVE", "OLDEST", "PEAK", "LIMIT", "LAW", "STATE", *KINDS):
+        for word in ("KIND", "BORN", "ENDED", "ALIVE", "OLDEST", "PEAK", "LIMIT", "RULE", "STATE", *KINDS):
             assert word in out, (word, out)
         code, out, err = cli.run(home, "ledger", "--json", "--data-dir", home / "d")
         assert code == 0 and json.loads(out)["ok"] is True, (code, out, err)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Nodes behind routers, as people run them: one flag on one gateway, and every node reaches every other; directly where
-there is a way, through the gateway's relay where there is none."""
+there is a path, through the gateway's relay where there is none."""
 
 import contextlib
 import itertools
@@ -45,10 +45,10 @@ def send(one, other):
     assert answer, f"{one.name} cannot send to {other.name}"
 
 
-def way(one, other):
-    """By which way one node says that it reaches another."""
+def path_between(one, other):
+    """By which path one node says that it reaches another."""
     answer = one.answer("why", other.name)
-    return next((path["way"] for path in answer["paths"] if path["active"]), None)
+    return next((path["remote"] for path in answer["paths"] if path["active"]), None)
 
 
 def everybody_reaches_everybody(_):
@@ -56,13 +56,13 @@ def everybody_reaches_everybody(_):
                                     mute="no-udp") as (_, nodes, _):
         for one, other in itertools.permutations(nodes.values(), 2):
             send(one, other)
-        cli.wait_until(lambda: "relay" not in way(nodes["cone"], nodes["other"]), SECONDS, "a direct path is found")
-        assert "relay http://" in way(nodes["cone"], nodes["mute"]), way(nodes["cone"], nodes["mute"])
+        cli.wait_until(lambda: "relay" not in path_between(nodes["cone"], nodes["other"]), SECONDS, "a direct path is found")
+        assert "relay http://" in path_between(nodes["cone"], nodes["mute"]), path_between(nodes["cone"], nodes["mute"])
 
 
 def becomes_direct(one, other, seconds):
     with contextlib.suppress(AssertionError):
-        cli.wait_until(lambda: "relay" not in (way(one, other) or "relay"), seconds, "a direct path is found")
+        cli.wait_until(lambda: "relay" not in (path_between(one, other) or "relay"), seconds, "a direct path is found")
         return True
     return False
 
@@ -77,7 +77,7 @@ def ports_are_guessed_through_a_router_that_draws_them(_):
             if becomes_direct(easy, hard, SECONDS):
                 break
             sites["easy"].renumber()
-        assert becomes_direct(easy, hard, 1) and becomes_direct(hard, easy, 5), (way(easy, hard), way(hard, easy))
+        assert becomes_direct(easy, hard, 1) and becomes_direct(hard, easy, 5), (path_between(easy, hard), path_between(hard, easy))
         send(easy, hard)
         for node, other in ((easy, hard), (hard, easy)):
             guesses = [path for path in node.answer("why", other.name)["paths"] if "guess" in path]
@@ -88,7 +88,7 @@ def ipv4_and_ipv6_meet_at_the_relay(_):
     with nat_lab.Lab() as lab, mesh(lab, old="port-restricted", modern="ipv6-only") as (_, nodes, _):
         send(nodes["old"], nodes["modern"])
         send(nodes["modern"], nodes["old"])
-        assert "relay http://" in way(nodes["old"], nodes["modern"]), way(nodes["old"], nodes["modern"])
+        assert "relay http://" in path_between(nodes["old"], nodes["modern"]), path_between(nodes["old"], nodes["modern"])
 
 
 def a_silent_relay_cuts_nobody_off(_):
@@ -178,11 +178,11 @@ def a_way_that_is_cut_is_replaced_and_comes_back(_):
     with nat_lab.Lab() as lab, mesh(lab, one="port-restricted", other="address-restricted") as (_, nodes, sites):
         one, other = nodes["one"], nodes["other"]
         send(one, other)
-        cli.wait_until(lambda: "relay" not in way(one, other), SECONDS, "a direct path is found")
+        cli.wait_until(lambda: "relay" not in path_between(one, other), SECONDS, "a direct path is found")
         sites["one"].renumber()
         send(one, other)
         send(other, one)
-        cli.wait_until(lambda: "relay" not in way(one, other), 2 * SECONDS, "a direct path is found again")
+        cli.wait_until(lambda: "relay" not in path_between(one, other), 2 * SECONDS, "a direct path is found again")
 
 
 def digest_of(node):

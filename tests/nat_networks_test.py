@@ -18,10 +18,10 @@ def expect_all_through(network):
         assert network.gets_through(one, other, SECONDS * cli.SLOW), network.said(one, other)
 
 
-def way(one, other):
+def path_between(one, other):
     """The active path, after a message that keeps the two connected."""
     one.run("send", other.name, "0")
-    return next((path["way"] for path in one.answer("why", other.name).get("paths", ()) if path["active"]), "relay")
+    return next((path["remote"] for path in one.answer("why", other.name).get("paths", ()) if path["active"]), "relay")
 
 
 def a_whole_mesh_behind_one_router_is_reached(_):
@@ -66,7 +66,7 @@ def two_routers_that_only_masquerade_go_direct(_):
         network = Network(lab, router_a="linux", router_b="linux", relay="gateway")
         a, b = network.nodes["a"], network.nodes["b"]
         expect_all_through(network)
-        cli.wait_until(lambda: "relay" not in way(a, b) + way(b, a), SECONDS, "a direct path is found", 500)
+        cli.wait_until(lambda: "relay" not in path_between(a, b) + path_between(b, a), SECONDS, "a direct path is found", 500)
 
 
 def a_host_sends_from_the_address_that_it_advertises(_):
@@ -94,7 +94,7 @@ def a_device_that_drops_large_packets_makes_nothing_spin(_):
         second = Node(GRAPEVINE, other, "--mesh", "mesh1", "--type", "b", "--bind", "10.9.0.2:0", "--seed",
                       first.ticket).wait_ready()
         cli.wait_until(lambda: first.answer("request", second.name, "0" * 60_000), SECONDS, "it is answered", 200)
-        figures = first.answer("status")["figures"]
+        figures = first.answer("status")["counters"]
         assert figures["udp.dropped_queue"] > 0 and figures["udp.gso_batches_deferred"] == 0, figures
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A stream between two nodes behind NATs arrives whole, whatever happens to the way that it takes. How long it pauses is
+"""A stream between two nodes behind NATs arrives whole, whatever happens to the path that it takes. How long it pauses is
 measured by nat_streams.py."""
 
 import sys
@@ -10,12 +10,12 @@ import stream_support as streams
 from nat_lab.nodes import DIRECT, RELAYED
 
 BYTES = 12_000_000
-RATE = 4_000_000  # A second, so that the stream is still there when something happens to its way.
+RATE = 4_000_000  # A second, so that the stream is still there when something happens to its path.
 HOME = "port-restricted"
 
 
-def arrives_whole(incident, kind=HOME, way=DIRECT, relays=1):
-    with streams.streaming(cli.BIN, (kind, kind), way, relays) as pair:
+def arrives_whole(incident, kind=HOME, path=DIRECT, relays=1):
+    with streams.streaming(cli.BIN, (kind, kind), path, relays) as pair:
         report = pair.send(BYTES, RATE, incident)
         assert report["happened"], report
         assert (report["bytes"], report["whole"], report["end"]) == (BYTES, True, "finished"), report

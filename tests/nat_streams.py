@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what a stream between two nodes behind NATs bears: cut ways, killed relays, changes of network. Needs root.
+"""Measures what a stream between two nodes behind NATs bears: cut paths, killed relays, changes of network. Needs root.
 
     tests/nat_streams.py [--megabytes N] [--rate MB_PER_SECOND] [--cases NAME,...] [--runs N] [--json]
 
@@ -35,9 +35,9 @@ COLUMNS = ("case", "run", "bytes", "whole", "end", "seconds", "mb_per_s", "calm_
 
 
 def measure(options, name):
-    incident, kinds, way, relays = CASES[name]
+    incident, kinds, path, relays = CASES[name]
     size = options.megabytes * 1_000_000
-    with streams.streaming(options.programs, kinds, way, relays) as pair:
+    with streams.streaming(options.programs, kinds, path, relays) as pair:
         report = pair.send(size, round(options.rate * 1e6), incident)
     pauses = {False: [0], True: [0]}
     for when, milliseconds in report["pauses"]:

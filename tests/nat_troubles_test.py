@@ -7,7 +7,7 @@ import sys
 import cli_support as cli
 import nat_lab
 from nat_lab.nodes import Node
-from nat_networks_test import SECONDS, expect_all_through, way
+from nat_networks_test import SECONDS, expect_all_through, path_between
 from reach_support import GRAPEVINE, RELAY_URL, Network
 
 
@@ -54,7 +54,7 @@ def a_slow_direct_path_is_left_for_a_fast_relay(_):
         network = Network(lab, relay="gateway")
         a, b = network.nodes["a"], network.nodes["b"]
         expect_all_through(network)
-        cli.wait_until(lambda: "relay" not in way(a, b), SECONDS, "a direct path is found", 500)
+        cli.wait_until(lambda: "relay" not in path_between(a, b), SECONDS, "a direct path is found", 500)
         shell(network.hosts["a"], "tc qdisc add dev eth0 root handle 1: htb; "
               "tc class add dev eth0 parent 1: classid 1:2 htb rate 32kbit; "
               f"tc filter add dev eth0 parent 1: protocol ip u32 match ip dst {network.hosts['b'].address} flowid 1:2")

@@ -72,7 +72,7 @@ def a_node_whose_log_nobody_reads_goes_on(home):
                 with node(home, name + "2", "--seed", ready["ticket"]) as other:
                     other.event("ready")
                     cli.wait_until(lambda name=name: members(home, name) == 2, 30, f"{name}: it logs who joined")
-                    assert status(home, name)["figures"]["log.lines_lost"] > 0, name
+                    assert status(home, name)["counters"]["log.lines_lost"] > 0, name
                 proc.send_signal(signal.SIGTERM)
                 assert proc.wait(20 * cli.SLOW) == 0, name
             finally:

@@ -30,7 +30,7 @@ def status(home, node):
 
 
 def figures(home, node):
-    return status(home, node)["figures"]
+    return status(home, node)["counters"]
 
 
 def watchers_of(home, node):

@@ -61,15 +61,15 @@ class Streaming:
         self.sender, self.receiver = (StreamNode(programs, home.host(f"pc{number}"), *seeds).wait_ready()
                                       for number, home in enumerate(self.homes))
 
-    def connect(self, way):
-        """Returns when the sender reaches the receiver by that way."""
+    def connect(self, path):
+        """Returns when the sender reaches the receiver by that path."""
         wait_until(lambda: self.sender.answer("request", self.receiver.name, "x", "--timeout", "1s") is not None or
-                   self.way() is not None, KNOWN_SECONDS, "the nodes reach each other")
-        wait_until(lambda: self.way() == way, KNOWN_SECONDS, f"the way is {way}")
+                   self.path_between() is not None, KNOWN_SECONDS, "the nodes reach each other")
+        wait_until(lambda: self.path_between() == path, KNOWN_SECONDS, f"the path is {path}")
 
-    def way(self):
+    def path_between(self):
         answer = self.sender.answer("why", self.receiver.name) or {"paths": []}
-        active = next((path["way"] for path in answer["paths"] if path["active"]), None)
+        active = next((path["remote"] for path in answer["paths"] if path["active"]), None)
         return active and (nat_lab.nodes.RELAYED if "relay" in active else nat_lab.nodes.DIRECT)
 
     def send(self, size, rate, incident):
@@ -121,9 +121,9 @@ def new_router_address(streaming):
 
 
 @contextlib.contextmanager
-def streaming(programs, kinds, way, relays=1):
+def streaming(programs, kinds, path, relays=1):
     with nat_lab.Lab() as lab:
         pair = Streaming(lab, programs, kinds, relays)
-        pair.connect(way)
+        pair.connect(path)
         yield pair
         pair.stop()

@@ -27,7 +27,7 @@ namespace grapevine {
 
 struct ProducerOptions {
     std::string name{};                     ///< As Node::send takes it.
-    std::uint32_t rate = 1000;              ///< Messages a second, up to 1,000,000; 0: rule 3.
+    std::uint32_t rate = 1000;              ///< Messages a second, up to 1,000,000; 0: a closed loop.
     std::chrono::milliseconds duration{0};  ///< Up to 30 days; 0: until stop().
     std::size_t size = 200;                 ///< Bytes of a message, up to 60 KiB.
     enum class Kind { send, request };

@@ -98,7 +98,7 @@ struct Denial {
     friend bool operator==(const Denial&, const Denial&) = default;
 };
 
-using Verdict = std::variant<Grant, Denial>;
+using Decision = std::variant<Grant, Denial>;
 
 // One who holds a grant. A node may be both, by two tickets.
 struct Holder {

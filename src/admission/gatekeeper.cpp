@@ -100,21 +100,21 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     return Own{ticket->value.expires_unix_s, ticket->value.serial, ends_from(ticket->value, wall)};
 }
 
-Verdict Gatekeeper::deny(const Applicant& applicant, Denial denial) {
+Decision Gatekeeper::deny(const Applicant& applicant, Denial denial) {
     ++counters_.denied[static_cast<std::size_t>(denial.cause)];
     denial.message = subject_of(applicant) + std::move(denial.message);
     return denial;
 }
 
-Verdict Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall) {
+Decision Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall) {
     if (!closed()) return Grant{applicant.wanted, {}, std::nullopt, std::nullopt};
     auto ticket = examine(rules_for(policy_, applicant.ticket), applicant, wall, memo());
     if (!ticket) return std::move(ticket.error());
     return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s, ticket->value.serial};
 }
 
-Verdict Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall) {
-    Verdict verdict = examine_for(applicant, wall);
+Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall) {
+    Decision verdict = examine_for(applicant, wall);
     if (auto* denial = std::get_if<Denial>(&verdict)) return deny(applicant, std::move(*denial));
     const Grant& grant = std::get<Grant>(verdict);
     HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket)};
@@ -212,7 +212,7 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
 
 void Gatekeeper::judge_again(base::WallTime wall, Effects& out) {
     const auto ended = holders_.remove_if([&](const Holder& holder, HolderEntry& entry) {
-        Verdict verdict = examine_for({holder.id, holder.use, entry.type, entry.ticket}, wall);
+        Decision verdict = examine_for({holder.id, holder.use, entry.type, entry.ticket}, wall);
         if (const auto* denial = std::get_if<Denial>(&verdict)) {
             out.emplace_back(GrantWithdrawn{holder, denial->cause});
             return true;

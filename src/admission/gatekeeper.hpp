@@ -64,8 +64,8 @@ public:
     static Gatekeeper make_without_ticket(const base::EndpointId& self, Policy policy, const Config& config);
 
     // Whether the applicant is admitted; if so it is a holder from now on. A denial takes no earlier grant away.
-    [[nodiscard]] Verdict judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall);
-    // What the one denied is told (rule 10).
+    [[nodiscard]] Decision judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall);
+    // What the one denied is told.
     [[nodiscard]] std::string words_for(const Applicant& applicant, const Denial& denial);
     // The last session or entry that stood on this grant is gone.
     void release(const Holder& holder) { holders_.erase(holder); }
@@ -114,8 +114,8 @@ private:
     // By those of the authority that signed the ticket, if it counts.
     [[nodiscard]] Rules rules_for(const Policy& policy, base::ByteView ticket) const;
     [[nodiscard]] base::Result<Own> check_own(const Policy& policy, base::WallTime wall);
-    [[nodiscard]] Verdict examine_for(const Applicant& applicant, base::WallTime wall);
-    [[nodiscard]] Verdict deny(const Applicant& applicant, Denial denial);
+    [[nodiscard]] Decision examine_for(const Applicant& applicant, base::WallTime wall);
+    [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
     [[nodiscard]] tl::expected<wire::SignedRevocations, ListRefusal> screen(base::ByteView envelope) const;
     [[nodiscard]] bool keeps_own(const Policy& policy) const;
     void put_out_revoked(const wire::SignedRevocations& list, Effects& out);

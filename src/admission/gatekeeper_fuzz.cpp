@@ -1,6 +1,6 @@
-// Random questions, lists, policies and clocks against a naive twin, which knows tickets and lists as they were before
-// they were signed and judges by the rules written out one after the other. Compared after each step: the verdict with
-// its cause, the effects, who holds a grant, the counters, and that deadlines lie ahead.
+// Random questions, lists, policies and clocks against a reference model, which knows tickets and lists as they were
+// before they were signed and judges by the rules written out one after the other. Compared after each step: the
+// verdict with its cause, the effects, who holds a grant, the counters, and that deadlines lie ahead.
 
 #include <algorithm>
 #include <cstddef>
@@ -56,7 +56,7 @@ struct List {
     friend bool operator==(const List&, const List&) = default;
 };
 
-struct Twin {
+struct ReferenceModel {
     struct Held {
         Shown shown;
         std::string type;
@@ -178,8 +178,8 @@ private:
         const std::string type = byte() % 2 == 0 ? "broker" : "gateway";
         const Shown shown = show(holder.id);
         const Counters before = gate_->counters();
-        const Verdict verdict = gate_->judge({holder.id, holder.use, type, shown.bytes}, now_, wall());
-        const auto cause = twin_.judge(holder, type, shown, wall_s());
+        const Decision verdict = gate_->judge({holder.id, holder.use, type, shown.bytes}, now_, wall());
+        const auto cause = model_.judge(holder, type, shown, wall_s());
         const auto* denial = std::get_if<Denial>(&verdict);
         GRAPEVINE_ASSERT((denial != nullptr) == cause.has_value(), "both say yes or no");
         if (denial != nullptr) {
@@ -193,7 +193,7 @@ private:
     void release() {
         const Holder holder{somebody(), byte() % 2 == 0 ? Use::visitor : Use::member};
         gate_->release(holder);
-        twin_.held.erase(holder);
+        model_.held.erase(holder);
     }
 
     void hear_list() {
@@ -215,29 +215,30 @@ private:
 
     void expect_list(const List& list, const base::Bytes& bytes, bool other_mesh, bool damaged) {
         const auto refused = [&](ListRefusal refusal) { expected_.emplace_back(RevocationsRefused{refusal}); };
-        if (!twin_.authority) return refused(ListRefusal::open_mesh);
+        if (!model_.authority) return refused(ListRefusal::open_mesh);
         if (other_mesh) return refused(ListRefusal::other_mesh);
-        if (!twin_.trusts(list.authority)) return refused(ListRefusal::foreign_authority);
-        const auto known = twin_.lists.find(list.authority);
-        const bool knows = known != twin_.lists.end();
+        if (!model_.trusts(list.authority)) return refused(ListRefusal::foreign_authority);
+        const auto known = model_.lists.find(list.authority);
+        const bool knows = known != model_.lists.end();
         if (knows && (list.version < known->second.version || list == known->second)) return;
         if (damaged) return refused(ListRefusal::bad_signature);
         if (knows && list.version == known->second.version) return refused(ListRefusal::conflicting);
-        twin_.lists[list.authority] = list;
+        model_.lists[list.authority] = list;
         expected_.emplace_back(RevocationsChanged{bytes});
         std::vector<Holder> gone;
-        for (const auto& [holder, held] : twin_.held)
-            if (held.shown.authority == list.authority && Twin::revokes(list, held.shown.fields))
+        for (const auto& [holder, held] : model_.held)
+            if (held.shown.authority == list.authority && ReferenceModel::revokes(list, held.shown.fields))
                 gone.push_back(holder);
         for (const Holder& holder : gone)
-            twin_.held.erase(holder);
+            model_.held.erase(holder);
         if (!gone.empty()) expected_.emplace_back(Revoked{gone});
-        if (twin_.own.authority == list.authority && Twin::revokes(list, twin_.own.fields)) lose_own(Cause::revoked);
+        if (model_.own.authority == list.authority && ReferenceModel::revokes(list, model_.own.fields))
+            lose_own(Cause::revoked);
     }
 
     void lose_own(Cause cause) {
-        if (twin_.own_lost) return;
-        twin_.own_lost = true;
+        if (model_.own_lost) return;
+        model_.own_lost = true;
         expected_.emplace_back(OwnTicketLost{cause});
     }
 
@@ -246,13 +247,13 @@ private:
         const std::uint8_t cut = byte();
         bytes.resize(std::min<std::size_t>(cut, bytes.size() - 1));
         gate_->on_revocations(bytes, out_);
-        expected_.emplace_back(RevocationsRefused{twin_.authority ? ListRefusal::malformed : ListRefusal::open_mesh});
+        expected_.emplace_back(RevocationsRefused{model_.authority ? ListRefusal::malformed : ListRefusal::open_mesh});
     }
 
     void set_policy() {
         const std::uint8_t how = byte();
         Policy policy = open_policy();
-        Twin next = twin_;
+        ReferenceModel next = model_;
         next.authority.reset();
         next.own_lost = next.ends_told = next.both = false;
         if (how % 4 != 0) {
@@ -268,12 +269,12 @@ private:
             if (next.both) policy.second_authority = authority_of(1 - first).id();
             policy.own_ticket = bytes_of(next.own.fields, authority_of(next.own.authority));
         }
-        const bool keeps = twin_.authority && next.authority && twin_.own.bytes == policy.own_ticket &&
-                           twin_.trusts(next.own.authority) && next.trusts(next.own.authority);
+        const bool keeps = model_.authority && next.authority && model_.own.bytes == policy.own_ticket &&
+                           model_.trusts(next.own.authority) && next.trusts(next.own.authority);
         next.own.bytes = policy.own_ticket;
         if (keeps) {
-            next.own_lost = twin_.own_lost;
-            next.ends_told = twin_.ends_told;
+            next.own_lost = model_.own_lost;
+            next.ends_told = model_.ends_told;
         }
         const bool usable = keeps || !next.authority ||
                             !next.objection(node_id(1), Use::member, "broker", next.own, wall_s()).has_value();
@@ -282,24 +283,24 @@ private:
         if (taken) follow_policy(std::move(next), keeps);
     }
 
-    void follow_policy(Twin next, bool keeps) {
-        const bool both_open = !twin_.authority && !next.authority;
+    void follow_policy(ReferenceModel next, bool keeps) {
+        const bool both_open = !model_.authority && !next.authority;
         const bool still_count =
-            twin_.authority && next.trusts(*twin_.authority) && (!twin_.both || next.trusts(1 - *twin_.authority));
+            model_.authority && next.trusts(*model_.authority) && (!model_.both || next.trusts(1 - *model_.authority));
         const bool other = !both_open && !still_count;
-        twin_ = std::move(next);
-        if (twin_.authority) {
-            const std::uint64_t expires = twin_.own.fields.expires_unix_s;
-            if (!keeps) twin_.own_ends = expires - (expires - wall_s()) / 3;
-            std::erase_if(twin_.lists, [&](const auto& list) { return !twin_.trusts(list.first); });
+        model_ = std::move(next);
+        if (model_.authority) {
+            const std::uint64_t expires = model_.own.fields.expires_unix_s;
+            if (!keeps) model_.own_ends = expires - (expires - wall_s()) / 3;
+            std::erase_if(model_.lists, [&](const auto& list) { return !model_.trusts(list.first); });
         }
         if (!other) return;
-        for (auto it = twin_.held.begin(); it != twin_.held.end();) {
+        for (auto it = model_.held.begin(); it != model_.held.end();) {
             const auto cause =
-                twin_.objection(it->first.id, it->first.use, it->second.type, it->second.shown, wall_s());
+                model_.objection(it->first.id, it->first.use, it->second.type, it->second.shown, wall_s());
             if (cause) expected_.emplace_back(GrantWithdrawn{it->first, *cause});
-            if (!cause) twin_.bind(it->second);
-            it = cause ? twin_.held.erase(it) : std::next(it);
+            if (!cause) model_.bind(it->second);
+            it = cause ? model_.held.erase(it) : std::next(it);
         }
     }
 
@@ -318,23 +319,23 @@ private:
         GRAPEVINE_ASSERT(!next || *next > now_, "the next deadline lies ahead");
         GRAPEVINE_ASSERT(!next || *next <= now_ + 60s || (due && *due > now_), "and at most a minute");
         if (!due || *due > now_) return;
-        for (auto it = twin_.held.begin(); it != twin_.held.end();) {
+        for (auto it = model_.held.begin(); it != model_.held.end();) {
             const bool over = it->second.expires && *it->second.expires <= wall_s();
             if (over) expected_.emplace_back(GrantExpired{it->first});
-            it = over ? twin_.held.erase(it) : std::next(it);
+            it = over ? model_.held.erase(it) : std::next(it);
         }
-        if (!twin_.authority) return;
-        if (twin_.own.fields.expires_unix_s <= wall_s()) lose_own(Cause::expired);
-        if (twin_.own_lost || twin_.ends_told || twin_.own_ends > wall_s()) return;
-        twin_.ends_told = true;
-        expected_.emplace_back(OwnTicketEnds{twin_.own.fields.expires_unix_s});
+        if (!model_.authority) return;
+        if (model_.own.fields.expires_unix_s <= wall_s()) lose_own(Cause::expired);
+        if (model_.own_lost || model_.ends_told || model_.own_ends > wall_s()) return;
+        model_.ends_told = true;
+        expected_.emplace_back(OwnTicketEnds{model_.own.fields.expires_unix_s});
     }
 
     void check() {
         GRAPEVINE_ASSERT(out_ == expected_, "both have the same to say");
-        GRAPEVINE_ASSERT(gate_->holders().size() == twin_.held.size(), "both know as many holders");
-        bool expires = twin_.authority && !twin_.own_lost;
-        for (const auto& [holder, held] : twin_.held) {
+        GRAPEVINE_ASSERT(gate_->holders().size() == model_.held.size(), "both know as many holders");
+        bool expires = model_.authority && !model_.own_lost;
+        for (const auto& [holder, held] : model_.held) {
             const Grant* grant = gate_->find(holder);
             GRAPEVINE_ASSERT(grant != nullptr && grant->use == holder.use, "the same");
             GRAPEVINE_ASSERT(grant->expires_unix_s == held.expires && grant->serial == held.serial, "by one ticket");
@@ -342,8 +343,8 @@ private:
         }
         GRAPEVINE_ASSERT(!expires || gate_->next_deadline(), "whatever expires has a deadline");
         const auto* list = gate_->revocations();
-        const auto known = twin_.lists.find(twin_.authority.value_or(0));
-        GRAPEVINE_ASSERT((list != nullptr) == (twin_.authority && known != twin_.lists.end()), "both know a list");
+        const auto known = model_.lists.find(model_.authority.value_or(0));
+        GRAPEVINE_ASSERT((list != nullptr) == (model_.authority && known != model_.lists.end()), "both know a list");
         GRAPEVINE_ASSERT(list == nullptr || list->value.list_version == known->second.version, "of one version");
     }
 
@@ -353,7 +354,7 @@ private:
     base::TimePoint now_{1h};
     std::uint64_t wall_ms_ = kStartS * 1000;
     std::optional<Gatekeeper> gate_;
-    Twin twin_;
+    ReferenceModel model_;
     Effects out_;
     Effects expected_;
 };

@@ -64,7 +64,6 @@ TEST(Gatekeeper, ANodeThatIsRevokedItselfSaysSo) {
     EXPECT_EQ(hear(gate, list), (Effects{RevocationsChanged{list}, OwnTicketLost{Cause::revoked}}));
 }
 
-// Rule 8.
 TEST(Gatekeeper, AMeshChangesItsAuthorityWithoutPuttingAnybodyOut) {
     Gatekeeper gate = keeper();
     EXPECT_TRUE(admits(gate, 2, bytes_of(ticket(2))));
@@ -124,7 +123,6 @@ TEST(Gatekeeper, TheSecondAuthorityIsAnotherOneAndOfAClosedMesh) {
     EXPECT_FALSE(gate.set_policy(policy, at(1s), wall(1s), out));
 }
 
-// Rule 9.
 TEST(Gatekeeper, TheOwnTicketIsSaidToEndInTimeAndOnce) {
     Gatekeeper gate = keeper();
     EXPECT_EQ(wait(gate, 39min), Effects{});
@@ -142,7 +140,6 @@ TEST(Gatekeeper, TheOwnTicketIsSaidToEndInTimeAndOnce) {
     EXPECT_EQ(wait(gate, 24h * 351 + 1min), Effects{OwnTicketEnds{own.expires_unix_s}});
 }
 
-// Rule 10.
 TEST(Gatekeeper, OnlyWhoWasAMemberReadsWhyItIsNoneAnyMore) {
     Gatekeeper gate = keeper();
     const auto words = [&](const Bytes& shown) {
@@ -217,7 +214,6 @@ std::string make_error(Policy policy, base::WallTime wall_time = wall(0s)) {
     return gate ? "" : gate.error().message;
 }
 
-// Rule 8.
 TEST(Gatekeeper, AnUnusableOwnTicketIsAnErrorThatNamesTheRule) {
     const auto with = [](const wire::AdmissionTicket& own, const base::SecretKey& by = authority()) {
         Policy policy = closed_policy();

@@ -17,8 +17,8 @@ using namespace testing;
 TEST(Gatekeeper, AnOpenMeshAdmitsEverybody) {
     Gatekeeper gate = keeper(open_policy());
     EXPECT_FALSE(gate.closed());
-    EXPECT_EQ(ask(gate, 2, {}), Verdict(Grant{}));
-    EXPECT_EQ(ask(gate, 3, Bytes(5000), Use::visitor), Verdict(Grant{Use::visitor, {}, std::nullopt, std::nullopt}));
+    EXPECT_EQ(ask(gate, 2, {}), Decision(Grant{}));
+    EXPECT_EQ(ask(gate, 3, Bytes(5000), Use::visitor), Decision(Grant{Use::visitor, {}, std::nullopt, std::nullopt}));
     EXPECT_EQ(gate.holders().size(), 2U);
     EXPECT_FALSE(gate.next_deadline());
     EXPECT_EQ(hear(gate, list_of(1, {2})), Effects{RevocationsRefused{ListRefusal::open_mesh}});
@@ -30,11 +30,11 @@ TEST(Gatekeeper, AClosedMeshAdmitsByTicket) {
     wire::AdmissionTicket typed = ticket(2);
     typed.types = {"broker", "gateway"};
     const Grant grant{Use::member, {"broker", "gateway"}, kStartS + 3600, 2};
-    EXPECT_EQ(ask(gate, 2, bytes_of(typed)), Verdict(grant));
+    EXPECT_EQ(ask(gate, 2, bytes_of(typed)), Decision(grant));
     ASSERT_NE(gate.find({id(2), Use::member}), nullptr);
     EXPECT_EQ(*gate.find({id(2), Use::member}), grant);
     EXPECT_EQ(ask(gate, 3, bytes_of(visitor_ticket(3)), Use::visitor),
-              Verdict(Grant{Use::visitor, {}, kStartS + 3600, 103}));
+              Decision(Grant{Use::visitor, {}, kStartS + 3600, 103}));
     EXPECT_EQ(gate.counters().granted, 2U);
     gate.release({id(2), Use::member});
     EXPECT_EQ(gate.find({id(2), Use::member}), nullptr);
@@ -236,7 +236,6 @@ TEST(Gatekeeper, TheOwnTicketsEndIsSaidOnce) {
     EXPECT_FALSE(revoked.next_deadline());
 }
 
-// Rule 4.
 TEST(Gatekeeper, AFullTableOfAClosedMeshAdmitsNobodyNew) {
     Config config;
     config.members_max = 2;

@@ -16,8 +16,8 @@ namespace grapevine::admission::testing {
 
 using base::Bytes;
 
-inline Verdict ask(Gatekeeper& gate, std::uint8_t who, const Bytes& ticket_bytes, Use wanted = Use::member,
-                   std::string_view type = "broker", base::Duration since = 0s) {
+inline Decision ask(Gatekeeper& gate, std::uint8_t who, const Bytes& ticket_bytes, Use wanted = Use::member,
+                    std::string_view type = "broker", base::Duration since = 0s) {
     return gate.judge({id(who), wanted, type, ticket_bytes}, at(since), wall(since));
 }
 inline bool admits(Gatekeeper& gate, std::uint8_t who, const Bytes& ticket_bytes, Use wanted = Use::member,
@@ -29,7 +29,7 @@ inline std::optional<Cause> cause_of(Gatekeeper& gate, std::uint8_t who, const B
                                      Use wanted = Use::member, std::string_view type = "broker",
                                      base::Duration since = 0s) {
     Counters expected = gate.counters();
-    const Verdict verdict = ask(gate, who, ticket_bytes, wanted, type, since);
+    const Decision verdict = ask(gate, who, ticket_bytes, wanted, type, since);
     const auto* denial = std::get_if<Denial>(&verdict);
     if (denial == nullptr) return std::nullopt;
     ++expected.denied[static_cast<std::size_t>(denial->cause)];
@@ -37,7 +37,7 @@ inline std::optional<Cause> cause_of(Gatekeeper& gate, std::uint8_t who, const B
     return denial->cause;
 }
 inline std::string message_of(Gatekeeper& gate, std::uint8_t who, const Bytes& ticket_bytes, Use wanted = Use::member) {
-    const Verdict verdict = ask(gate, who, ticket_bytes, wanted);
+    const Decision verdict = ask(gate, who, ticket_bytes, wanted);
     const auto* denial = std::get_if<Denial>(&verdict);
     return denial == nullptr ? "" : denial->message;
 }

@@ -29,16 +29,16 @@
 namespace grapevine::admission {
 
 enum class FrameClass : std::uint8_t {
-    hello,        // Each may cost a verification.
-    probe,        // Ping and echo.
-    exchange,     // Turns of a directory exchange.
-    statement,    // Of gossip, and of the backbone.
-    revocations,  // Each may cost a verification, and nobody needs to say one often.
-    question,     // Where somebody is.
-    delivery,     // A message, its outcome, a window.
-    stream,       // One that carries a large message, or was opened by an application.
-    watch,        // A stream by which a whole directory is told.
-    doubtful,     // Statements of gossip that the directory has no use for, and that are passed on all the same.
+    hello,           // Each may cost a verification.
+    probe,           // Ping and echo.
+    exchange,        // Turns of a directory exchange.
+    signed_message,  // Of gossip, and of the backbone.
+    revocations,     // Each may cost a verification, and nobody needs to say one often.
+    question,        // Where somebody is.
+    delivery,        // A message, its outcome, a window.
+    stream,          // One that carries a large message, or was opened by an application.
+    watch,           // A stream by which a whole directory is told.
+    doubtful,  // Signed messages of gossip that the directory has no use for, and that are passed on all the same.
     count_,
 };
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);
@@ -49,7 +49,7 @@ inline constexpr FrameLimits kFrameLimits{{
     {2, 16},           // hello
     {20, 64},          // probe
     {64, 256},         // exchange
-    {1000, 4000},      // statement
+    {1000, 4000},      // signed message
     {1, 8},            // revocations
     {200, 1000},       // question: a gateway asks for its whole mesh
     {100000, 200000},  // delivery: more than a node can handle; its windows are what holds a sender back

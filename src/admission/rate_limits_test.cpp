@@ -73,7 +73,7 @@ TEST(RateLimits, APeerThatStillOwesIsNotForgotten) {
     EXPECT_EQ(limits.counters().displaced, 0U);
 }
 
-// Rule 3: new ids are no way to more than one peer gets, nor to what a known peer gets.
+// New ids are no way to more than one peer gets, nor to what a known peer gets.
 TEST(RateLimits, ACrowdOfNewIdsSharesWhatOnePeerWouldGet) {
     RateLimits limits(config_of(2));
     EXPECT_EQ(taken(limits, 1, FrameClass::hello, 0s, 1), 1U);

@@ -67,7 +67,7 @@ TEST(Ed25519, VectorOfTheRelayHandshake) {
 
 TEST(Ed25519, AnyChangedBitIsRefused) {
     const SecretKey key = key_of(7);
-    const Bytes message = to_bytes("statement");
+    const Bytes message = to_bytes("signed_message");
     const Signature signature = key.sign(message);
     for (std::size_t bit = 0; bit < signature.size() * 8; ++bit) {
         Signature changed = signature;
@@ -75,7 +75,7 @@ TEST(Ed25519, AnyChangedBitIsRefused) {
         EXPECT_FALSE(verify(key.id(), message, changed)) << bit;
     }
     EXPECT_FALSE(verify(key_of(8).id(), message, signature));
-    EXPECT_FALSE(verify(key.id(), to_bytes("Statement"), signature));
+    EXPECT_FALSE(verify(key.id(), to_bytes("SignedMessage"), signature));
     EXPECT_FALSE(verify(key.id(), {}, signature));
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // What was verified already: a bounded set of BLAKE3 hashes of signed messages whose signature held. The nodes of one
-// process share one, so that a statement which reaches all of them is verified once (an Ed25519 verification costs
+// process share one, so that a signed message which reaches all of them is verified once (an Ed25519 verification costs
 // fifty times a hash). Holding a hash here proves nothing about other bytes: a forger would need a collision. Not
 // thread-safe; belongs to the loop whose nodes use it, and outlives them. Full: the oldest is forgotten.
 

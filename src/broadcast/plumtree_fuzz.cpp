@@ -1,4 +1,4 @@
-// Random operations on a Plumtree against a naive twin: which ids were delivered when, which links exist.
+// Random operations on a Plumtree against a reference model: which ids were delivered when, which links exist.
 
 #include <algorithm>
 #include <cstddef>
@@ -55,7 +55,7 @@ wire::BroadcastMessage message(Input& in) {
     }
 }
 
-struct Twin {
+struct ReferenceModel {
     std::set<base::EndpointId> neighbors;
     std::map<base::EndpointId, broadcast::LinkState> links;
     std::map<base::MessageId, base::TimePoint> known;  // Until when a repetition is a fault.
@@ -90,12 +90,12 @@ struct Twin {
     }
 };
 
-void check(const Plumtree& tree, const Twin& twin, const broadcast::Config& config) {
-    for (const auto& [id, state] : twin.links)
+void check(const Plumtree& tree, const ReferenceModel& model, const broadcast::Config& config) {
+    for (const auto& [id, state] : model.links)
         GRAPEVINE_ASSERT(tree.link(id) == state, "invariant 2: states follow their effects");
     const std::size_t links =
         tree.peers(broadcast::LinkState::eager).size() + tree.peers(broadcast::LinkState::lazy).size();
-    GRAPEVINE_ASSERT(links == twin.neighbors.size(), "invariant 2: one link a neighbour");
+    GRAPEVINE_ASSERT(links == model.neighbors.size(), "invariant 2: one link a neighbour");
     GRAPEVINE_ASSERT(tree.missing().size() <= config.missing.ids_max, "invariant 5");
     GRAPEVINE_ASSERT(tree.store().cached_bytes() <= config.store.cached_bytes_max, "invariant 5");
     GRAPEVINE_ASSERT(tree.store().cached_count() <= config.store.cached_messages_max, "invariant 5");
@@ -108,11 +108,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     Input in(bytes, size);
     telemetry::Ledger ledger;
     broadcast::Config config;
-    config.store = {256, 8, 8192};  // 256 contents at most: ids never go early, so that the twin's times hold.
+    config.store = {256, 8, 8192};  // 256 contents at most: ids never go early, so that the model's times hold.
     config.missing = {16, 6, 3};
     config.lazy_queue_max = 4;
     Plumtree tree(peer(0), config, ledger);
-    Twin twin;
+    ReferenceModel model;
     base::TimePoint now{};
     for (int steps = 0; !in.done() && steps < 400; ++steps) {
         broadcast::Effects out;
@@ -120,24 +120,24 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         const base::EndpointId* sender = nullptr;
         switch (in.byte() % 8) {
             case 0:
-                twin.neighbors.insert(from);
+                model.neighbors.insert(from);
                 tree.on_neighbor_up(
                     from, in.byte() % 2 == 0 ? broadcast::NeighborRole::essential : broadcast::NeighborRole::spare, now,
                     out);
                 break;
             case 1:
                 tree.on_neighbor_down(from);
-                twin.neighbors.erase(from);
-                twin.links.erase(from);
+                model.neighbors.erase(from);
+                model.links.erase(from);
                 break;
             case 2: {
                 const base::Bytes body = content(in.byte());
                 const auto receipt = tree.broadcast(body, wire::ScopeKind::swarm, now, out);
                 GRAPEVINE_ASSERT(receipt.has_value(), "what fits is taken");
-                const auto until = twin.known.find(receipt->id);
-                const bool known = until != twin.known.end() && until->second > now;
+                const auto until = model.known.find(receipt->id);
+                const bool known = until != model.known.end() && until->second > now;
                 GRAPEVINE_ASSERT((receipt->novelty == broadcast::Novelty::duplicate) == known, "invariant 1: novelty");
-                if (!known) twin.known[receipt->id] = now + config.id_retention;
+                if (!known) model.known[receipt->id] = now + config.id_retention;
                 break;
             }
             case 3:
@@ -152,8 +152,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
                 tree.on_message(from, message(in), now, out);
                 break;
         }
-        twin.follow(out, sender, now);
-        check(tree, twin, config);
+        model.follow(out, sender, now);
+        check(tree, model, config);
     }
     now += config.id_retention + broadcast::kEvictionGrid;
     for (int turn = 0; tree.next_deadline() && turn < 100; ++turn) {

@@ -53,7 +53,7 @@ struct View {
     std::vector<std::string> buried;  // Whom it declared dead since it started, once for each time.
 };
 
-// An answer to a small request from one node to another, over the way that messages take.
+// An answer to a small request from one node to another, over the path that messages take.
 struct Contact {
     bool is_answered = false;
     base::Duration took{};                      // Also where no answer came.

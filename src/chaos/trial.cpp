@@ -184,7 +184,7 @@ void Trial::prepare() {
     }
 }
 
-// Rule 4. Somebody else may have ended a node, so a loss is checked against who runs now.
+// Somebody else may have ended a node, so a loss is checked against who runs now.
 void Trial::check_losses(const Views& views) {
     if (false_loss(views, nodes_).empty()) return;
     if (std::string loss = false_loss(views, cluster_.nodes()); !loss.empty())

@@ -23,7 +23,7 @@ using Views = std::map<std::string, View>;
 [[nodiscard]] Views ask_all(Cluster& cluster, const std::vector<Node>& nodes);
 
 // The first thing that is wrong, as a sentence without a full stop; empty where all is right. `nearby` are asked by
-// everybody of their mesh, and ask them, in addition to rule 3.
+// everybody of their mesh, and ask them as well.
 [[nodiscard]] std::string wrong_in(Cluster& cluster, const std::vector<std::string>& nearby);
 
 // The same, after waiting for all to be right for at most so long, or until it is cancelled.

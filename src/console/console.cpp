@@ -24,9 +24,9 @@
 namespace grapevine::console {
 namespace {
 
-constexpr Version kVersionsAMillisecond = 1000;  // Rule 7 of world.hpp: more than a world changes in one.
+constexpr Version kVersionsAMillisecond = 1000;  // More than a world changes in one.
 
-// A figure of the console itself; one with a cause is a sample of a family that has several.
+// A counter of the console itself; one with a cause is a sample of a family that has several.
 struct NamedCounter {
     OpenMetrics::Family family;
     std::uint64_t value = 0;
@@ -349,11 +349,11 @@ private:
                     store.traces_evicted_size + store.traces_evicted_age)};
     }
 
-    // The console's own figures, those of the nodes as it sees them, and what they sent lately.
+    // The console's own counters, those of the nodes as it sees them, and what they sent lately.
     std::string metrics() {
         OpenMetrics out;
-        for (const NamedCounter& figure : named_counters())
-            out.add(figure.family, {{"cause", figure.cause}}, static_cast<double>(figure.value));
+        for (const NamedCounter& counter : named_counters())
+            out.add(counter.family, {{"cause", counter.cause}}, static_cast<double>(counter.value));
         add_world(out, world_, moment());
         const OpenMetrics::Family readable{"grapevine_console_series_readable", OpenMetrics::Kind::gauge,
                                            "0: the store could not be asked."};

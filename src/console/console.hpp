@@ -32,7 +32,7 @@ struct ConsoleConfig {
     std::string fabric = "default";
     std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links there; empty: none.
     std::string certificate_file, key_file;  // Of TLS, which is needed on another address than loopback.
-    std::vector<std::string> hosts;          // Guard's, rule 1.
+    std::vector<std::string> hosts;          // Names that a request's Host may have.
     httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
 };
 

@@ -89,7 +89,7 @@ private:
     std::optional<io::TaskId> retry_;
     base::Duration retry_after_ = kRetryFirst;
     bool open_ = false;
-    bool expected_ = false;  // Rule 2.
+    bool expected_ = false;
     std::string why_not_ = "not looked for yet";
     std::map<std::uint64_t, std::unique_ptr<io::ControlAsk>> asks_;
     std::uint64_t next_ask_ = 1;

@@ -45,8 +45,8 @@ private:
     void carry() {
         while (!out_.empty() || !in_.empty()) {
             for (auto& effect : std::exchange(out_, {})) {
-                if (const auto* question = std::get_if<Resolve>(&effect)) {
-                    outbox_.on_resolved(question->question, std::vector<Candidate>{{receiver_}}, now_, out_);
+                if (const auto* query = std::get_if<Resolve>(&effect)) {
+                    outbox_.on_resolved(query->query, std::vector<Candidate>{{receiver_}}, now_, out_);
                 } else if (auto* sent = std::get_if<SendDeliver>(&effect)) {
                     inbox_.on_deliver(sender_, std::move(sent->frame), now_, in_);
                 } else if (const auto* finished = std::get_if<Finished>(&effect)) {

@@ -111,13 +111,13 @@ std::string_view name(Handled handled);
 
 // --- Effects of the outbox.
 
-struct QuestionId {
+struct QueryId {
     std::uint64_t value = 0;
-    friend auto operator<=>(const QuestionId&, const QuestionId&) = default;
+    friend auto operator<=>(const QueryId&, const QueryId&) = default;
 };
 // Who is meant by `name`? Answered by Outbox::on_resolved; no answer is as good as one that comes too late.
 struct Resolve {
-    QuestionId question;
+    QueryId query;
     std::string name;
     friend bool operator==(const Resolve&, const Resolve&) = default;
 };

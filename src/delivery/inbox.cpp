@@ -233,14 +233,12 @@ std::optional<BusyCause> Inbox::find_busy(const Sender& sender, const Served& se
     return std::nullopt;
 }
 
-// Rule 5.
 bool Inbox::may_open(const Sender& sender, const Served& service, std::size_t cost) const {
     return service.waiting + service.running + open_messages_ < config_.open_messages_max &&
            service.open_bytes + open_bytes_ + cost <= config_.open_bytes_max &&
            sender.open_messages < config_.sender_messages_max && sender.open_bytes + cost <= config_.sender_bytes_max;
 }
 
-// Rule 6.
 bool Inbox::is_next(const Sender& sender, const wire::Deliver& frame) {
     return frame.after.value == 0 || frame.after == frame.sequence || sender.entries.contains(frame.after);
 }
@@ -402,7 +400,6 @@ void Inbox::erase(Sender& sender, Entries::iterator found) {
     if (sender.entries.empty() && !has_session(sender)) set_check(sender, sender.last_used + config_.sender_retention);
 }
 
-// Rule 12.
 void Inbox::say_over(const Sender& sender, MessageSequence sequence, InboxEffects& out) {
     say(sender.id, {sequence, wire::OutcomeCode::deadline, base::to_bytes("its sender waits no more")}, out);
 }

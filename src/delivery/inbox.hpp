@@ -15,7 +15,7 @@
 //     of the latter HandlerLate tells, and what it answers later is dropped.
 //  5. Each service has its own queue, in which senders are served in turn (fair_queue.hpp), and its own number of
 //     messages that it works on. What is open, and what is reserved for replies, a service may use no more of than is
-//     left free by all (as names in rule 7 of outbox.hpp): a slow handler fills its own queue only.
+//     left free by all (as names do in outbox.hpp): a slow handler fills its own queue only.
 //  6. Lanes. An ordered message is taken only if the one that it names as the one before is remembered here, and never
 //     after a later one of its lane. It is handed over when the one before it has its outcome. The last one of a lane
 //     is remembered for lane_retention after its deadline, because a frame may be on its way for as long as a session
@@ -71,7 +71,7 @@ public:
     // What waits for the service is refused; what it works on may still be answered.
     void stop(const std::string& name, base::TimePoint now, InboxEffects& out);
 
-    void leave(base::TimePoint now, InboxEffects& out);  // Rule 10.
+    void leave(base::TimePoint now, InboxEffects& out);
 
     void on_session_up(const EndpointId& peer, Incarnation incarnation, base::TimePoint now, InboxEffects& out);
     void on_session_down(const EndpointId& peer, base::TimePoint now, InboxEffects& out);
@@ -152,7 +152,7 @@ private:
         Incarnation incarnation;
         Entries entries;
         Lanes lanes;
-        MessageSequence forgotten;  // Rule 2.
+        MessageSequence forgotten;
         MessageSequence settled;
         std::size_t open_messages = 0;
         std::size_t open_bytes = 0;

@@ -1,5 +1,5 @@
-// The inbox beside a naive twin that remembers everything for ever: any senders, sessions, repetitions, deadlines and
-// answers. What the inbox hands over, and what it says, must be what the twin allows.
+// The inbox beside a reference model that remembers everything for ever: any senders, sessions, repetitions, deadlines
+// and answers. What the inbox hands over, and what it says, must be what the model allows.
 
 #include <algorithm>
 #include <cstddef>
@@ -134,7 +134,7 @@ private:
     void answer() {
         if (handles_.empty()) return;
         const auto chosen = std::next(handles_.begin(), static_cast<std::ptrdiff_t>(byte() % handles_.size()));
-        Seen& seen = twin_[chosen->second];
+        Seen& seen = model_[chosen->second];
         const bool open = !seen.answered && seen.until > now_;
         const auto verdict = static_cast<Disposition>(byte() % 3);
         const Answered answered = inbox_.answer(chosen->first, {verdict, base::Bytes(byte(), 'r'), {}, {}}, now_, out_);
@@ -197,7 +197,7 @@ private:
         GRAPEVINE_ASSERT(known_.insert(handle.handle).second, "a handle is used once");
         GRAPEVINE_ASSERT(handle.time_left > base::Duration::zero() && handle.time_left <= kDeadlineMax, "in time");
         const Key key{handle.from, handle.payload[1], handle.payload[2]};
-        Seen& seen = twin_[key];
+        Seen& seen = model_[key];
         GRAPEVINE_ASSERT(!seen.handed, "no life is handed a message twice");
         seen.handed = true;
         seen.until = now_ + handle.time_left;
@@ -208,7 +208,7 @@ private:
         const std::size_t peer = said.peer.bytes[0] - 1U;
         GRAPEVINE_ASSERT(sessions_.contains(peer), "outcomes need a session");
         const std::uint64_t sequence = said.frame.sequence.value;
-        Seen& seen = twin_[{said.peer, lives_[peer], sequence}];
+        Seen& seen = model_[{said.peer, lives_[peer], sequence}];
         const wire::OutcomeCode code = said.frame.code;
         if (!seen.handed) {
             GRAPEVINE_ASSERT(code != wire::OutcomeCode::acknowledged && code != wire::OutcomeCode::handler_failed,
@@ -252,7 +252,7 @@ private:
     std::set<std::size_t> sessions_;
     std::map<std::size_t, std::uint64_t> lives_;
     std::map<std::pair<std::size_t, std::uint64_t>, Life> lives_of_;
-    std::map<Key, Seen> twin_;
+    std::map<Key, Seen> model_;
     std::map<Key, base::Bytes> payloads_;  // Announced.
     std::map<HandleId, Key> handles_;      // Some of them for answers that come again.
     std::set<HandleId> known_;

@@ -1,4 +1,4 @@
-// Messages whose payload comes on a stream of its own: rule 11 of inbox.hpp.
+// Messages whose payload comes on a stream of its own.
 
 #include <gtest/gtest.h>
 

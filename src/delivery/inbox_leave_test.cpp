@@ -1,4 +1,4 @@
-// What becomes of the messages that a node was sent when it leaves: rule 10 of inbox.hpp.
+// What becomes of the messages that a node was sent when it leaves.
 
 #include <gtest/gtest.h>
 

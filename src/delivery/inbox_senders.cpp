@@ -79,7 +79,7 @@ void Inbox::check_idle(base::TimePoint now, InboxEffects& out) {
     regrant(out);
 }
 
-// Rule 7. A session that found no place gets one that became free.
+// A session that found no place gets one that became free.
 void Inbox::regrant(InboxEffects& out) {
     std::size_t active = 0;
     for (auto& [peer, session] : sessions_) {
@@ -167,7 +167,7 @@ void Inbox::expire(base::TimePoint now, InboxEffects& out) {
     }
 }
 
-// Rules 2 and 4. Whoever was not handed over was not handled, so that its sequence says nothing about others.
+// Whoever was not handed over was not handled, so that its sequence says nothing about others.
 void Inbox::expire_entry(Sender& sender, MessageSequence sequence, InboxEffects& out) {
     const auto found = sender.entries.find(sequence);
     Entry& entry = found->second;
@@ -187,7 +187,6 @@ void Inbox::expire_entry(Sender& sender, MessageSequence sequence, InboxEffects&
     erase(sender, found);
 }
 
-// Rule 6.
 void Inbox::keep_as_mark(Sender& sender, MessageSequence sequence, Entry& entry) {
     due_.erase({entry.deadline, sender.number, sequence});
     entry.deadline += config_.lane_retention;
@@ -207,7 +206,7 @@ void Inbox::set_check(Sender& sender, std::optional<base::TimePoint> at) {
     if (at) due_.emplace(*at, sender.number, MessageSequence{});
 }
 
-// Rule 9. With a session or with ids it is looked at again when those go.
+// With a session or with ids it is looked at again when those go.
 void Inbox::check_sender(Sender& sender, base::TimePoint now) {
     set_check(sender, {});
     if (has_session(sender) || !sender.entries.empty()) return;

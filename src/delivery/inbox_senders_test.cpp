@@ -1,4 +1,4 @@
-// An inbox at its bounds, and the windows that it grants: rules 1, 3, 7 and 9.
+// An inbox at its bounds, and the windows that it grants.
 
 #include <gtest/gtest.h>
 
@@ -31,7 +31,7 @@ struct NarrowInboxTest : public InboxFixture {
     NarrowInboxTest() : InboxFixture(narrow()) {}
 };
 
-// Rule 1: nothing is forgotten early.
+// Nothing is forgotten early.
 TEST_F(NarrowInboxTest, WhenNoIdFitsMessagesAreBusy) {
     serve("plain", {10, 10, 100, 256});
     for (std::uint64_t i = 1; i <= 4; ++i) {
@@ -47,7 +47,6 @@ TEST_F(NarrowInboxTest, WhenNoIdFitsMessagesAreBusy) {
     EXPECT_EQ(handed(), (std::vector<int>{5}));
 }
 
-// Rule 3.
 TEST_F(NarrowInboxTest, RoomForTheReplyIsReserved) {
     deliver(frame(1));
     EXPECT_EQ(inbox.reply_bytes(), wire::kDeliverPayloadMax);
@@ -62,7 +61,6 @@ TEST_F(NarrowInboxTest, RoomForTheReplyIsReserved) {
     EXPECT_EQ(handed(), (std::vector<int>{2}));
 }
 
-// Rule 9.
 TEST_F(NarrowInboxTest, SendersAreBounded) {
     up(kT);
     up(id_of(3));
@@ -105,7 +103,6 @@ TEST_F(NarrowInboxTest, ServicesAreBounded) {
     serve("second", {1});
 }
 
-// Rule 7.
 TEST_F(NarrowInboxTest, WindowsShareWhatIsTaken) {
     EXPECT_EQ(inbox.granted(kS), (wire::Window{2, 65536}));
     out.clear();

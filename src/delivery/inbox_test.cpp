@@ -42,7 +42,6 @@ TEST_F(InboxTest, VerdictsBecomeOutcomes) {
     EXPECT_EQ(out, (InboxEffects{says(3, OutcomeCode::acknowledged)}));
 }
 
-// Rule 1.
 TEST_F(InboxTest, ARepetitionIsAnsweredFromMemoryOrHeldOn) {
     deliver(frame(1));
     deliver(again(frame(1)), 1s);
@@ -100,7 +99,6 @@ TEST_F(InboxTest, WhatIsSettledIsForgotten) {
     EXPECT_EQ(inbox.counters().repeated_settled, 1U);
 }
 
-// Rule 2.
 TEST_F(InboxTest, WhatCannotBeKnownAnyMoreIsInDoubt) {
     deliver(frame(5, "echo", 1000));
     answer(1);
@@ -125,7 +123,6 @@ TEST_F(InboxTest, WhatWasNeverHandedOverLeavesNoDoubt) {
     EXPECT_EQ(handed(), (std::vector<int>{2}));
 }
 
-// Rule 3.
 TEST_F(InboxTest, ALargerReplyThanPromisedFails) {
     serve("brief", {1, 4, 100, 300});
     deliver(frame(1, "brief"));
@@ -138,7 +135,6 @@ TEST_F(InboxTest, ALargerReplyThanPromisedFails) {
     EXPECT_EQ(inbox.counters().oversized_replies, 1U);
 }
 
-// Rule 4.
 TEST_F(InboxTest, AHandlerThatDoesNotAnswerIsLate) {
     deliver(frame(1, "echo", 1000));
     pass(999ms);
@@ -197,7 +193,6 @@ TEST_F(InboxTest, AStreamIsTakenAsAMessageIs) {
     EXPECT_EQ(out, (InboxEffects{says(2, OutcomeCode::refused, "no handler")}));
 }
 
-// Rule 5.
 TEST_F(InboxTest, AServiceWorksOnSoManyAtOnce) {
     serve("narrow", {2, 1});
     for (std::uint64_t i = 1; i <= 3; ++i)
@@ -227,7 +222,6 @@ TEST_F(InboxTest, SendersTakeTurns) {
     EXPECT_LE(before, 4096 / wire::kDeliverOverhead);
 }
 
-// Rule 6.
 TEST_F(InboxTest, ALaneIsHandedOverInOrder) {
     deliver(ordered(1, 1));
     EXPECT_EQ(handed(), (std::vector<int>{1}));
@@ -286,7 +280,6 @@ TEST_F(InboxTest, ALaneIsForgottenInTheEnd) {
     EXPECT_EQ(handed(), (std::vector<int>{3}));
 }
 
-// Rule 8.
 TEST_F(InboxTest, WithoutASessionNothingIsTaken) {
     deliver(frame(1), 0s, kT);
     EXPECT_TRUE(out.empty());

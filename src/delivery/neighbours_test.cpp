@@ -84,9 +84,9 @@ private:
 
     void carry() {
         for (auto& effect : std::exchange(out_, {})) {
-            if (const auto* question = std::get_if<Resolve>(&effect)) {
-                const std::size_t receiver = question->name[0] == '0' ? 0 : 1;
-                outbox_.on_resolved(question->question, std::vector<Candidate>{{kReceivers[receiver]}}, now_, out_);
+            if (const auto* query = std::get_if<Resolve>(&effect)) {
+                const std::size_t receiver = query->name[0] == '0' ? 0 : 1;
+                outbox_.on_resolved(query->query, std::vector<Candidate>{{kReceivers[receiver]}}, now_, out_);
             } else if (const auto* sent = std::get_if<SendDeliver>(&effect)) {
                 const std::size_t receiver = sent->peer == kReceivers[0] ? 0 : 1;
                 later([this, receiver, frame = sent->frame] {

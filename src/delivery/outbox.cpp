@@ -143,18 +143,18 @@ void Outbox::resolve(MessageSequence sequence, Message& message, OutboxEffects& 
     Name& name = *message.name;
     message.stage = Stage::resolving;
     name.asking.push_back(sequence);
-    if (name.question) return;
-    name.question = QuestionId{++questions_};
-    asked_.emplace(*name.question, &name);
-    out.emplace_back(Resolve{*name.question, std::string(name.text)});
+    if (name.query) return;
+    name.query = QueryId{++queries_};
+    asked_.emplace(*name.query, &name);
+    out.emplace_back(Resolve{*name.query, std::string(name.text)});
 }
 
-void Outbox::on_resolved(QuestionId question, const Resolution& resolution, base::TimePoint now, OutboxEffects& out) {
+void Outbox::on_resolved(QueryId query, const Resolution& resolution, base::TimePoint now, OutboxEffects& out) {
     expire(now, out);
-    if (const auto asked = asked_.find(question); asked != asked_.end()) {
+    if (const auto asked = asked_.find(query); asked != asked_.end()) {
         Name& name = *asked->second;
         asked_.erase(asked);
-        name.question.reset();
+        name.query.reset();
         for (const MessageSequence sequence : std::exchange(name.asking, {})) {
             Message* message = find(sequence);
             if (message != nullptr && message->stage == Stage::resolving)
@@ -208,7 +208,7 @@ Outbox::Choice Outbox::choose(Message& message, const std::vector<Candidate>& ca
     return {draw(fresh, now), {}};
 }
 
-// Rule 5. An instance whose last session failed is as little preferred as one that is suspected, while it may not be
+// An instance whose last session failed is as little preferred as one that is suspected, while it may not be
 // dialled.
 EndpointId Outbox::draw(const std::vector<Candidate>& candidates, base::TimePoint now) {
     if (candidates.size() == 1) return candidates.front().id;
@@ -233,7 +233,7 @@ EndpointId Outbox::draw(const std::vector<Candidate>& candidates, base::TimePoin
     return size_at(best[second]) < size_at(best[first]) ? best[second] : best[first];
 }
 
-// As rule 7 has it for windows: a name leaves as much free as it uses.
+// As with windows: a name leaves as much free as it uses.
 bool Outbox::has_room_at(const EndpointId& id, const Message& message) const {
     const auto found = peers_.find(id);
     if (found == peers_.end()) return true;
@@ -285,7 +285,7 @@ void Outbox::finish(MessageSequence sequence, Message& message, Ending ending, b
     advance_lane(name, now, out);
 }
 
-// Takes the message out of the list of its stage. One that is written stays in its peer's window (rule 7).
+// Takes the message out of the list of its stage. One that is written stays in its peer's window.
 void Outbox::detach(MessageSequence sequence, Message& message) {
     Name& name = *message.name;
     const bool ordered = message.options.ordering == Ordering::lane;
@@ -375,7 +375,7 @@ void Outbox::tidy_names(OutboxEffects& out) {
             out.emplace_back(RoomAgain{std::string(name.text)});
         }
         if (name.messages > 0) continue;
-        if (name.question) asked_.erase(*name.question);
+        if (name.query) asked_.erase(*name.query);
         names_.erase(names_.find(name.text));
     }
     touched_names_.clear();

@@ -38,7 +38,7 @@
 // 12. A payload over large_above does not fit a frame: it has a stream of its own, and weighs in windows and turns as
 //     the largest that does. Its bytes stay here until the outcome; whoever writes them asks for them.
 //
-// Questions: one a name at a time, for all messages that wait for it. Sequences count from 1; they are never reused.
+// Queries: one a name at a time, for all messages that wait for it. Sequences count from 1; they are never reused.
 // The Rng outlives the outbox. Bounds are in OutboxConfig, counters in OutboxCounters; peers are as many as there are
 // messages and sessions.
 
@@ -70,11 +70,11 @@ public:
     // Ends the message `cancelled`, unless it has ended. Its receiver is not told.
     void cancel(MessageSequence sequence, base::TimePoint now, OutboxEffects& out);
 
-    // Rule 11: from now on; and for what is left.
+    // From now on; and for what is left.
     void leave(base::TimePoint now, OutboxEffects& out);
     void abandon(base::TimePoint now, OutboxEffects& out);
 
-    void on_resolved(QuestionId question, const Resolution& resolution, base::TimePoint now, OutboxEffects& out);
+    void on_resolved(QueryId query, const Resolution& resolution, base::TimePoint now, OutboxEffects& out);
     // A delivery stream may be written to; a window comes soon. A session that was up before is thereby lost.
     void on_session_up(const EndpointId& peer, Incarnation incarnation, base::TimePoint now, OutboxEffects& out);
     void on_session_down(const EndpointId& peer, SessionEnd reason, base::TimePoint now, OutboxEffects& out);
@@ -100,7 +100,7 @@ private:
     // Where a message is; each stage but `held` of an unordered one has its own list.
     enum class Stage : std::uint8_t {
         held,       // Ordered: behind another one of its lane.
-        resolving,  // Waits for the answer to its name's question.
+        resolving,  // Waits for the answer to its name's query.
         waiting,    // Backs off until `retry_at`.
         queued,     // At its peer, not written.
         written,    // On a session that is up.
@@ -138,7 +138,7 @@ private:
         FairQueue::Flow flow;
         std::size_t messages = 0;
         std::size_t bytes = 0;
-        std::optional<QuestionId> question;
+        std::optional<QueryId> query;
         std::vector<MessageSequence> asking;  // May hold some that have ended.
         std::set<MessageSequence> lane;       // All ordered ones.
         std::set<MessageSequence> held;       // Those of them that are at no peer: the first one leads.
@@ -247,12 +247,12 @@ private:
     Incarnation incarnation_;
     base::Rng& rng_;
     std::uint64_t sequences_ = 0;
-    std::uint64_t questions_ = 0;
+    std::uint64_t queries_ = 0;
     std::uint64_t flows_ = 0;
     std::map<MessageSequence, Message> messages_;
     std::size_t bytes_ = 0;
     std::map<std::string, Name, std::less<>> names_;
-    std::map<QuestionId, Name*> asked_;
+    std::map<QueryId, Name*> asked_;
     std::map<EndpointId, Peer> peers_;
     std::deque<EndpointId> ready_;  // Peers that may have something to write, in turn.
     std::set<std::pair<base::TimePoint, MessageSequence>> deadlines_;

@@ -38,7 +38,7 @@ OutboxConfig narrow() {
     return config;
 }
 
-struct Twin {
+struct ReferenceModel {
     bool unsafe = false;
     base::TimePoint deadline;
     std::set<std::pair<EndpointId, std::uint64_t>>
@@ -54,13 +54,13 @@ public:
             out_.clear();
             act();
             look();
-            GRAPEVINE_ASSERT(outbox_.size() == twin_.size(), "what is owned has no outcome yet");
+            GRAPEVINE_ASSERT(outbox_.size() == model_.size(), "what is owned has no outcome yet");
             GRAPEVINE_ASSERT(outbox_.size() <= narrow().messages_max && outbox_.bytes() <= narrow().bytes_max, "full");
         }
         out_.clear();
         pass(now_ + 61s);
         look();
-        GRAPEVINE_ASSERT(twin_.empty() && outbox_.size() == 0 && outbox_.bytes() == 0, "everything ends");
+        GRAPEVINE_ASSERT(model_.empty() && outbox_.size() == 0 && outbox_.bytes() == 0, "everything ends");
     }
 
 private:
@@ -84,7 +84,7 @@ private:
         outbox_.leave(now_, out_);
         look();
         out_.clear();
-        for (const auto& [sequence, message] : twin_)
+        for (const auto& [sequence, message] : model_)
             GRAPEVINE_ASSERT(!message.open_at.empty(), "what was not written has ended");
         if (byte() % 4 == 0) outbox_.abandon(now_, out_);
     }
@@ -111,23 +111,23 @@ private:
         if (options / 32 == 5) submission = {submission.target, MessageKind::stream, {}, {}, {}};
         const auto id = outbox_.submit(submission, now_, out_);
         if (!id) return;
-        twin_[id->sequence] = {
+        model_[id->sequence] = {
             submission.options.repetition == Repetition::unsafe, now_ + submission.options.deadline, {}};
         if (options / 16 == 3) outbox_.cancel(MessageSequence{1U + byte()}, now_, out_);
     }
 
     void resolve() {
         const std::uint8_t what = byte();
-        const QuestionId question{1U + byte()};
+        const QueryId query{1U + byte()};
         if (what % 8 == 7) {
             const auto failure = static_cast<ResolveFailure>(byte() % 6);
-            outbox_.on_resolved(question, tl::unexpected(failure), now_, out_);
+            outbox_.on_resolved(query, tl::unexpected(failure), now_, out_);
             return;
         }
         std::vector<Candidate> candidates;
         for (std::size_t i = 0; i < kPeers; ++i)
             if ((what >> i & 1U) != 0) candidates.push_back({peer_of(i), static_cast<Fitness>(byte() % 3)});
-        outbox_.on_resolved(question, candidates, now_, out_);
+        outbox_.on_resolved(query, candidates, now_, out_);
     }
 
     void connect() {
@@ -155,8 +155,8 @@ private:
             outcome.sequence = *std::next(open.begin(), static_cast<std::ptrdiff_t>(byte() % open.size()));
         const bool sure = outcome.code == wire::OutcomeCode::refused || outcome.code == wire::OutcomeCode::busy ||
                           outcome.code == wire::OutcomeCode::too_large;
-        const auto known = twin_.find(outcome.sequence);
-        if (open.erase(outcome.sequence) > 0 && sure && known != twin_.end())
+        const auto known = model_.find(outcome.sequence);
+        if (open.erase(outcome.sequence) > 0 && sure && known != model_.end())
             known->second.open_at.erase({peer_of(peer), lives_[peer]});
         outbox_.on_outcome(peer_of(peer), outcome, now_, out_);
     }
@@ -178,9 +178,9 @@ private:
     void write(const EndpointId& to, const wire::Deliver& frame) {
         const std::size_t peer = to.bytes[0] - 1U;
         const MessageSequence sequence = frame.sequence;
-        const auto known = twin_.find(sequence);
-        GRAPEVINE_ASSERT(known != twin_.end(), "what has ended is not written");
-        GRAPEVINE_ASSERT(frame.settled < twin_.begin()->first, "what is open is not settled");
+        const auto known = model_.find(sequence);
+        GRAPEVINE_ASSERT(known != model_.end(), "what has ended is not written");
+        GRAPEVINE_ASSERT(frame.settled < model_.begin()->first, "what is open is not settled");
         GRAPEVINE_ASSERT(frame.after <= sequence && frame.time_left_ms > 0, "a frame that decodes");
         GRAPEVINE_ASSERT(written_now_[peer].insert(sequence).second, "once on a session");
         auto& open_at = known->second.open_at;
@@ -193,19 +193,19 @@ private:
 
     void open(const SendOpenStream& opened) {
         const std::size_t peer = opened.peer.bytes[0] - 1U;
-        const auto known = twin_.find(opened.frame.sequence);
-        GRAPEVINE_ASSERT(known != twin_.end() && opened.frame.time_left_ms > 0, "what has ended is not opened");
+        const auto known = model_.find(opened.frame.sequence);
+        GRAPEVINE_ASSERT(known != model_.end() && opened.frame.time_left_ms > 0, "what has ended is not opened");
         GRAPEVINE_ASSERT(written_now_[peer].insert(opened.frame.sequence).second, "once on a session");
         known->second.open_at.insert({opened.peer, lives_[peer]});
         GRAPEVINE_ASSERT(known->second.open_at.size() == 1, "a stream is open at one incarnation");
     }
 
     void end(const Finished& finished) {
-        const auto known = twin_.find(finished.message);
-        GRAPEVINE_ASSERT(known != twin_.end(), "a message ends once");
+        const auto known = model_.find(finished.message);
+        GRAPEVINE_ASSERT(known != model_.end(), "a message ends once");
         GRAPEVINE_ASSERT(now_ <= known->second.deadline, "by its deadline");
         GRAPEVINE_ASSERT(finished.handled != Handled::no || known->second.open_at.empty(), "what may be is not denied");
-        twin_.erase(known);
+        model_.erase(known);
     }
 
     delivery::testing::Decisions input_;
@@ -215,7 +215,7 @@ private:
     OutboxEffects out_;
     std::map<std::size_t, std::uint64_t> lives_;
     std::map<std::size_t, std::set<MessageSequence>> written_now_;
-    std::map<MessageSequence, Twin> twin_;
+    std::map<MessageSequence, ReferenceModel> model_;
 };
 
 }  // namespace

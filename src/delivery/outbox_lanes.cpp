@@ -1,4 +1,4 @@
-// What was not taken, and what waits behind it: rules 2, 8 and 11 of outbox.hpp.
+// What was not taken, and what waits behind it.
 
 #include <algorithm>
 #include <vector>

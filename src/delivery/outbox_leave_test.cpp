@@ -1,4 +1,4 @@
-// What becomes of a node's own messages when it leaves: rule 11 of outbox.hpp.
+// What becomes of a node's own messages when it leaves.
 
 #include <gtest/gtest.h>
 
@@ -20,7 +20,7 @@ struct LeavingOutbox : public OutboxFixture {
 };
 
 TEST_F(LeavingOutbox, WhatWasNotWrittenIsCancelledAtOnce) {
-    submit(to("mesh1.unknown"));  // Its question has no answer.
+    submit(to("mesh1.unknown"));  // Its query has no answer.
     send({{kA}});                 // No session is up.
     leave();
     const auto ends = pick<Finished>();

@@ -107,7 +107,7 @@ void Outbox::lose_session(const EndpointId& id, Peer& peer, SessionEnd reason, b
     give_up_queued(id, peer, reason == SessionEnd::refused ? Ending::refused : Ending::unreachable, now, out);
 }
 
-// Rule 3. Ordered messages wait with the others of their lane even if they may be repeated.
+// Ordered messages wait with the others of their lane even if they may be repeated.
 void Outbox::strand_written(const EndpointId& id, Peer& peer, base::TimePoint now, OutboxEffects& out) {
     peer.in_flight_bytes = 0;
     peer.used_by.clear();
@@ -261,7 +261,6 @@ std::optional<Outbox::Next> Outbox::next_of(Peer& peer) {
     return next;
 }
 
-// Rule 7.
 bool Outbox::may_use(const Peer& peer, const FairQueue::Item& item) {
     const auto found = peer.used_by.find(item.flow);
     const Use use = found == peer.used_by.end() ? Use{} : found->second;
@@ -269,7 +268,6 @@ bool Outbox::may_use(const Peer& peer, const FairQueue::Item& item) {
            use.bytes + peer.in_flight_bytes + item.cost <= peer.window.bytes;
 }
 
-// Rule 6.
 void Outbox::pump(base::TimePoint now, OutboxEffects& out) {
     while (!ready_.empty()) {
         const EndpointId id = ready_.front();

@@ -1,4 +1,4 @@
-// What a peer is sent and when, lanes, and what an outbox holds: rules 1 and 6 to 10.
+// What a peer is sent and when, lanes, and what an outbox holds.
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,6 @@ using namespace std::chrono_literals;
 
 using OutboxPeersTest = OutboxFixture;
 
-// Rule 7.
 TEST_F(OutboxPeersTest, TheWindowBoundsWhatIsUnanswered) {
     ready(kA, {4, 1'000'000});
     for (int i = 0; i < 5; ++i)
@@ -50,7 +49,6 @@ TEST_F(OutboxPeersTest, ASilentHandlerLeavesRoomForOtherNames) {
     EXPECT_EQ(written(), (std::vector<std::uint64_t>{9}));
 }
 
-// Rule 6.
 TEST_F(OutboxPeersTest, NamesOfAPeerTakeTurns) {
     for (int i = 0; i < 30; ++i)
         submit(to("loud", {}, 1000));
@@ -99,7 +97,6 @@ TEST_F(OutboxPeersTest, ABurstEndsUntilTheStreamIsWritable) {
     EXPECT_EQ(written(), (std::vector<std::uint64_t>{4, 5, 6}));
 }
 
-// Rule 8.
 TEST_F(OutboxPeersTest, ALaneNamesTheOneBefore) {
     ready(kA);
     send({{kA, Fitness::good}, {kB, Fitness::suspected}}, ordered());
@@ -160,7 +157,6 @@ TEST_F(OutboxPeersTest, ALaneGoesOnWhenItsFirstIsInDoubt) {
     EXPECT_EQ(pick<SendDeliver>().at(0).frame.after, seq(2));
 }
 
-// Rule 9.
 TEST_F(OutboxPeersTest, SettledIsBeforeTheOldestWithoutAnOutcome) {
     ready(kA);
     for (int i = 0; i < 3; ++i)
@@ -176,7 +172,6 @@ TEST_F(OutboxPeersTest, SettledIsBeforeTheOldestWithoutAnOutcome) {
     EXPECT_EQ(pick<SendDeliver>().at(0).frame.settled, seq(4));
 }
 
-// Rule 10.
 TEST_F(OutboxPeersTest, AStreamIsSoughtAsAMessageIs) {
     ready(kA);
     Submission stream = to("mesh1.broker", {500ms}, 0);
@@ -227,7 +222,6 @@ struct NarrowOutboxTest : public OutboxFixture {
     NarrowOutboxTest() : OutboxFixture(narrow()) {}
 };
 
-// Rule 1.
 TEST_F(NarrowOutboxTest, WhoWasRefusedIsToldWhenThereIsRoom) {
     for (int i = 0; i < 4; ++i)
         ASSERT_TRUE(submit(to("a")));

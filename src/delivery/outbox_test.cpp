@@ -14,7 +14,7 @@ using OutboxTest = OutboxFixture;
 
 TEST_F(OutboxTest, AMessageIsResolvedConnectedWrittenAndAnswered) {
     EXPECT_EQ(submit(to("mesh1.broker", {}, 3)), (MessageId{Incarnation{1}, seq(1)}));
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{1}, "mesh1.broker"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{1}, "mesh1.broker"}}));
     resolved(1, {{kA}}, 1ms);
     EXPECT_EQ(out, (OutboxEffects{WantSession{kA}}));
     up(kA, kLife, 20ms);
@@ -46,18 +46,18 @@ TEST_F(OutboxTest, WhatIsNotTakenIsToldAtOnce) {
     EXPECT_EQ(outbox.counters().refused_invalid, 6U);
 }
 
-TEST_F(OutboxTest, OneQuestionANameAtATime) {
+TEST_F(OutboxTest, OneQueryANameAtATime) {
     submit(to("a"));
     submit(to("a"));
     EXPECT_TRUE(out.empty());
     submit(to("b"));
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{2}, "b"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{2}, "b"}}));
     resolved(1, {{kA}});
     EXPECT_EQ(outbox.size_at(kA), 2U);
     submit(to("a"));
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{3}, "a"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{3}, "a"}}));
     resolved(1, {{kB}});
-    EXPECT_EQ(outbox.size_at(kB), 0U) << "that question was answered";
+    EXPECT_EQ(outbox.size_at(kB), 0U) << "that query was answered";
 }
 
 TEST_F(OutboxTest, WhatCannotBeResolvedEnds) {
@@ -65,34 +65,34 @@ TEST_F(OutboxTest, WhatCannotBeResolvedEnds) {
                                                                   {ResolveFailure::no_such_node, Ending::no_such_node},
                                                                   {ResolveFailure::ambiguous, Ending::ambiguous},
                                                                   {ResolveFailure::refused, Ending::refused}};
-    std::uint64_t question = 0;
+    std::uint64_t query = 0;
     for (const auto& [failure, ending] : failures) {
         submit(to("a"));
-        ++question;
-        run([&, f = failure] { outbox.on_resolved(QuestionId{question}, tl::unexpected(f), at(0s), out); });
-        EXPECT_EQ(out, (OutboxEffects{Finished{seq(question), ending, Handled::no, {}, 0, {}, "a"}}));
+        ++query;
+        run([&, f = failure] { outbox.on_resolved(QueryId{query}, tl::unexpected(f), at(0s), out); });
+        EXPECT_EQ(out, (OutboxEffects{Finished{seq(query), ending, Handled::no, {}, 0, {}, "a"}}));
     }
     submit(to("a"));
-    resolved(++question, {});
+    resolved(++query, {});
     EXPECT_EQ(only_end().ending, Ending::no_such_node) << "nobody has that name";
 }
 
 TEST_F(OutboxTest, ABusyResolverIsAskedAgainWithinTheDeadline) {
     submit(to("a", {1s}));
-    for (std::uint64_t question = 1; outbox.size() == 1; ++question) {
-        run([&] { outbox.on_resolved(QuestionId{question}, tl::unexpected(ResolveFailure::busy), at(0s), out); });
+    for (std::uint64_t query = 1; outbox.size() == 1; ++query) {
+        run([&] { outbox.on_resolved(QueryId{query}, tl::unexpected(ResolveFailure::busy), at(0s), out); });
         EXPECT_TRUE(out.empty());
         const base::TimePoint due = *outbox.next_deadline();
         if (due >= at(1s)) break;
         EXPECT_GE(due, at(25ms)) << "half of the first pause at least";
         outbox.on_deadline(due, out);
-        EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{question + 1}, "a"}}));
+        EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{query + 1}, "a"}}));
     }
     pass(1s);
     EXPECT_EQ(only_end(), (Finished{seq(1), Ending::peer_busy, Handled::no, {}, 0, {}, "a"}));
 }
 
-TEST_F(OutboxTest, AnUnansweredQuestionEndsWithTheDeadline) {
+TEST_F(OutboxTest, AnUnansweredQueryEndsWithTheDeadline) {
     submit(to("a", {1s}));
     pass(999ms);
     EXPECT_TRUE(out.empty());
@@ -102,14 +102,13 @@ TEST_F(OutboxTest, AnUnansweredQuestionEndsWithTheDeadline) {
     EXPECT_TRUE(out.empty());
 }
 
-// Rule 2.
 TEST_F(OutboxTest, ARefusalIsTriedElsewhereAndEndsWhenAllRefuse) {
     ready(kA);
     ready(kB);
     send({{kA, Fitness::good}, {kB, Fitness::suspected}});
-    EXPECT_EQ(pick<SendDeliver>().at(0).peer, kA) << "rule 5: the suspected one is the last resort";
+    EXPECT_EQ(pick<SendDeliver>().at(0).peer, kA) << "the suspected one is the last resort";
     ends(kA, outcome(1, wire::OutcomeCode::refused, "no handler"));
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{2}, "mesh1.broker"}, ReleaseSession{kA}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{2}, "mesh1.broker"}, ReleaseSession{kA}}));
     resolved(2, {{kA, Fitness::good}, {kB, Fitness::suspected}});
     ASSERT_EQ(written(), (std::vector<std::uint64_t>{1}));
     EXPECT_EQ(pick<SendDeliver>().at(0).peer, kB);
@@ -129,13 +128,13 @@ TEST_F(OutboxTest, ABusyPeerIsTriedAgainAfterAPause) {
     EXPECT_GE(due, at(25ms));
     EXPECT_LE(due, at(51ms));
     pass(51ms);
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{3}, "mesh1.broker"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{3}, "mesh1.broker"}}));
     resolved(3, {{kA}}, 51ms);
     EXPECT_EQ(written(), (std::vector<std::uint64_t>{1}));
     ends(kA, outcome(1, wire::OutcomeCode::busy, "open"), 60ms);
     resolved(4, {{kA}}, 60ms);
     pass(10s);
-    EXPECT_EQ(only_end().ending, Ending::peer_busy) << "rule 4: what kept it from being handled";
+    EXPECT_EQ(only_end().ending, Ending::peer_busy) << "what kept it from being handled";
     EXPECT_EQ(outbox.counters().retries_busy, 2U);
 }
 
@@ -155,11 +154,11 @@ TEST_F(OutboxTest, AtMostThreeOthersAreTriedWithoutAPause) {
         ready(id_of(i));
     }
     send(all);
-    for (std::uint64_t question = 2; question <= 4; ++question) {
+    for (std::uint64_t query = 2; query <= 4; ++query) {
         const auto sent = pick<SendDeliver>();
         ASSERT_EQ(sent.size(), 1U);
         ends(sent[0].peer, outcome(1, wire::OutcomeCode::busy));
-        resolved(question, all);
+        resolved(query, all);
     }
     EXPECT_TRUE(written().empty()) << "three were asked";
     EXPECT_EQ(outbox.size(), 1U);
@@ -185,11 +184,11 @@ TEST_F(OutboxTest, FinalOutcomesAreNotRetried) {
 TEST_F(OutboxTest, AnUnreachablePeerIsDialledAgain) {
     send({{kA}}, {500ms});
     down(kA, SessionEnd::unreachable, 10ms);
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{2}, "mesh1.broker"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{2}, "mesh1.broker"}}));
     resolved(2, {{kA}}, 10ms);
     EXPECT_TRUE(out.empty());
     pass(100ms);
-    EXPECT_EQ(out, (OutboxEffects{Resolve{QuestionId{3}, "mesh1.broker"}}));
+    EXPECT_EQ(out, (OutboxEffects{Resolve{QueryId{3}, "mesh1.broker"}}));
     resolved(3, {{kA}}, 100ms);
     EXPECT_EQ(out, (OutboxEffects{WantSession{kA}}));
     pass(500ms);
@@ -221,7 +220,6 @@ TEST_F(OutboxTest, ThoseWhoDoNotAdmitUsRefuse) {
     EXPECT_EQ(out, (OutboxEffects{Finished{seq(1), Ending::refused, Handled::no, {}, 0, {}, "mesh1.broker"}}));
 }
 
-// Rule 3.
 TEST_F(OutboxTest, TheSameLifeIsWrittenToAgain) {
     ready(kA);
     send({{kA}});
@@ -312,7 +310,7 @@ TEST_F(OutboxTest, AtTheDeadlineWhatWasWrittenMayHaveBeenHandled) {
     send({{kA}});
     pass(10s);
     EXPECT_EQ(only_end(), (Finished{seq(1), Ending::deadline, Handled::maybe, kA, 1, {}, "mesh1.broker"}));
-    EXPECT_EQ(outbox.size_at(kA), 1U) << "rule 7: its receiver still has it";
+    EXPECT_EQ(outbox.size_at(kA), 1U) << "its receiver still has it";
     ends(kA, outcome(1, wire::OutcomeCode::acknowledged), 11s);
     EXPECT_EQ(out, (OutboxEffects{ReleaseSession{kA}}));
     EXPECT_EQ(outbox.counters().late_outcomes, 1U);
@@ -332,7 +330,6 @@ TEST_F(OutboxTest, OutcomesOfWhatWasNotWrittenThereAreIgnored) {
     EXPECT_TRUE(out.empty()) << "once";
 }
 
-// Rule 12.
 TEST_F(OutboxTest, APayloadThatFitsNoFrameIsAnnounced) {
     ready(kA, wire::Window{8, 64U * 1024U});
     const std::size_t size = wire::kDeliverPayloadMax + 1;
@@ -357,7 +354,6 @@ TEST_F(OutboxTest, APayloadThatFitsNoFrameIsAnnounced) {
     EXPECT_EQ(pick<SendLarge>().front().frame.message.copy, wire::MessageCopy::again);
 }
 
-// Rule 5.
 TEST_F(OutboxTest, TheOneWithFewerUnansweredMessagesIsTaken) {
     ready(kA);
     ready(kB);

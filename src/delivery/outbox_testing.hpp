@@ -55,8 +55,8 @@ struct OutboxFixture : public ::testing::Test {
         out.clear();
         return outbox.submit(submission, at(when), out);
     }
-    void resolved(std::uint64_t question, const std::vector<Candidate>& candidates, base::Duration when = 0s) {
-        run([&] { outbox.on_resolved(QuestionId{question}, candidates, at(when), out); });
+    void resolved(std::uint64_t query, const std::vector<Candidate>& candidates, base::Duration when = 0s) {
+        run([&] { outbox.on_resolved(QueryId{query}, candidates, at(when), out); });
     }
     void up(const EndpointId& peer, Incarnation life = kLife, base::Duration when = 0s) {
         run([&] { outbox.on_session_up(peer, life, at(when), out); });
@@ -97,11 +97,11 @@ struct OutboxFixture : public ::testing::Test {
             result.push_back(effect.frame.sequence.value);
         return result;
     }
-    // Submits to a name that is owned by `peers`, and answers the question.
+    // Submits to a name that is owned by `peers`, and answers the query.
     void send(const std::vector<Candidate>& peers, Options options = {}, std::size_t size = 10) {
         ASSERT_TRUE(submit(to("mesh1.broker", options, size)));
-        for (const auto& question : pick<Resolve>())
-            outbox.on_resolved(question.question, peers, at(0s), out);
+        for (const auto& query : pick<Resolve>())
+            outbox.on_resolved(query.query, peers, at(0s), out);
     }
     Finished only_end() const {
         const auto ends = pick<Finished>();

@@ -212,7 +212,6 @@ void Publications::discard(Wanted& wanted) {
     wanted.failures = 0;
 }
 
-// Rules 2 and 3.
 void Publications::next_provider(const Announcement& what, Wanted& wanted, base::TimePoint now,
                                  PublicationEffects& out) {
     if (wanted.strict) discard(wanted);
@@ -295,7 +294,7 @@ bool Publications::remember(const Announcement& what, base::TimePoint now) {
     return true;
 }
 
-// Rule 4: others' content makes room, the oldest first.
+// others' content makes room, the oldest first.
 bool Publications::make_room(std::size_t bytes) {
     if (own_bytes_ + bytes > config_.store_bytes_max) return false;
     for (auto it = stored_until_.begin(); stored_bytes_ + bytes > config_.store_bytes_max;) {
@@ -355,7 +354,7 @@ std::size_t Publications::fetched_by(const base::Blake3Hash& hash) const {
     return found == stored_.end() ? 0 : found->second.taken_by.size();
 }
 
-// Rule 6, and the own content that is kept: a quarter of that must be free.
+// The mesh must have caught up, and a quarter of the room for our own content must be free.
 bool Publications::has_room_again() const {
     return pacing_.lag() <= kLagMax / 2 && own_bytes_ <= config_.own_bytes_max / 4 * 3;
 }

@@ -21,7 +21,7 @@
 //  4. Content is kept to be given to others for `kept`: own content for sure, fetched content while there is room.
 //  5. At most fetches_at_once are under way, and wanted_max wait, of one author author_max; what is more is Missed.
 //     Keys are free, and so is an announcement of content that never comes. So an author is *proven* while the last
-//     round of questions for something of it succeeded. Proven authors go first, then those of which the fewest are
+//     round of queries for something of it succeeded. Proven authors go first, then those of which the fewest are
 //     wanted; the last in this order makes room. A proven author of which nothing is under way does not wait for
 //     others, up to twice fetches_at_once.
 //     An announcement costs nobody more than its size, which is bounded, and what an author says of others is the
@@ -31,7 +31,7 @@
 //     room.
 //
 // Whoever asks for chunks, and answers (`ask`), does so in messages with outcomes of their own; an answer that comes
-// for a fetch that has gone on is dropped. Gossip is faster than a fetch: who answers had better let a question wait
+// for a fetch that has gone on is dropped. Gossip is faster than a fetch: who answers had better let a query wait
 // while is_fetching() its content, or most will turn to the author.
 
 #include <cstddef>
@@ -112,7 +112,7 @@ private:
         bool is_proven = false;
         std::size_t wanted = 0, under_way = 0;
         std::deque<Announcement> waiting;  // Not under way and in no pause.
-        // Rule 5: the smaller one goes first.
+        // The smaller one goes first.
         [[nodiscard]] std::pair<bool, std::size_t> rank() const { return {!is_proven, wanted}; }
     };
     struct Stored {

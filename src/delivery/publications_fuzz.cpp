@@ -1,5 +1,5 @@
-// Publications beside a naive twin: any announcements, answers, lies, silence and time. Each announcement that is new
-// ends once, with the content that its hash says or with a miss; and no bound is exceeded.
+// Publications beside a reference model: any announcements, answers, lies, silence and time. Each announcement that is
+// new ends once, with the content that its hash says or with a miss; and no bound is exceeded.
 
 #include <algorithm>
 #include <cstddef>
@@ -134,7 +134,7 @@ private:
     void look() {
         for (const auto& effect : out_) {
             if (const auto* ask = std::get_if<AskChunk>(&effect)) {
-                GRAPEVINE_ASSERT(ask->size > 0 && ask->size <= kChunkMax && ask->peer != peer_of(0), "a question");
+                GRAPEVINE_ASSERT(ask->size > 0 && ask->size <= kChunkMax && ask->peer != peer_of(0), "a query");
                 if (asked_.size() < 64) asked_.push_back(*ask);
             }
             if (const auto* told = std::get_if<Published>(&effect)) {

@@ -23,7 +23,7 @@ using testing::peer_of;
 
 constexpr std::size_t kNodes = 12;
 constexpr std::size_t kPublications = 6;
-constexpr base::Duration kNoAnswer = 500ms;  // How a lost question, or its answer, shows.
+constexpr base::Duration kNoAnswer = 500ms;  // How a lost query, or its answer, shows.
 
 struct Scenario {
     std::uint64_t seed = 1;

@@ -430,8 +430,8 @@ void World::carry(std::size_t receiver, InboxEffects effects) {
     }
 }
 
-void World::resolve(std::size_t sender, const Resolve& question) {
-    const std::string owner = question.name.substr(0, question.name.find('.'));
+void World::resolve(std::size_t sender, const Resolve& query) {
+    const std::string owner = query.name.substr(0, query.name.find('.'));
     Resolution resolution = tl::unexpected(ResolveFailure::no_such_node);
     std::vector<Candidate> candidates;
     for (std::size_t i = 0; i < receivers_.size(); ++i)
@@ -439,8 +439,8 @@ void World::resolve(std::size_t sender, const Resolve& question) {
             candidates.push_back({receiver_id(i), rng_.chance(0.2) ? Fitness::suspected : Fitness::good});
     if (!candidates.empty()) resolution = candidates;
     if (rng_.chance(0.05)) resolution = tl::unexpected(ResolveFailure::busy);
-    after(rng_.chance(0.7) ? base::Duration(0) : delay(), [this, sender, life = senders_[sender].life,
-                                                           id = question.question, resolution] {
+    after(rng_.chance(0.7) ? base::Duration(0) : delay(), [this, sender, life = senders_[sender].life, id = query.query,
+                                                           resolution] {
         tell_sender(sender, life, [&](Outbox& o, OutboxEffects& out) { o.on_resolved(id, resolution, now_, out); });
     });
 }

@@ -128,7 +128,7 @@ private:
     void announce(std::size_t sender, std::size_t receiver, const wire::DeliverLarge& frame);
     void send_payload(std::size_t receiver, const TakePayload& wanted);
     void open(std::size_t sender, std::size_t receiver, const wire::OpenStream& frame);
-    void resolve(std::size_t sender, const Resolve& question);
+    void resolve(std::size_t sender, const Resolve& query);
     void handle(std::size_t receiver, const Handle& message);
     void answer(std::size_t receiver, HandleId handle, const std::string& manner);
     void finish(std::size_t sender, const Finished& finished);

@@ -105,9 +105,9 @@ TEST(Admission, AnOwnTicketIsSaidAtOnceAndOnce) {
     Closed mesh;
     Effects out;
     mesh.node.directory.set_ticket({1, 2, 3}, at(10s), out);
-    const auto said = pick<BroadcastStatement>(out);
+    const auto said = pick<BroadcastSignedMessage>(out);
     ASSERT_EQ(said.size(), 1U);
-    EXPECT_EQ(std::get<wire::Digest>(wire::open_statement(said[0].envelope)->claim).ticket, (Bytes{1, 2, 3}));
+    EXPECT_EQ(std::get<wire::Digest>(wire::open_signed_message(said[0].envelope)->claim).ticket, (Bytes{1, 2, 3}));
     out.clear();
     mesh.node.directory.set_ticket({1, 2, 3}, at(11s), out);
     EXPECT_TRUE(out.empty());

@@ -157,7 +157,7 @@ private:
         publish(event.to, now);
     }
     void publish(std::uint32_t from, TimePoint now) {
-        for (auto& broadcast : pick<BroadcastStatement>(nodes_[from]->out)) {
+        for (auto& broadcast : pick<BroadcastSignedMessage>(nodes_[from]->out)) {
             letters_.push_back(std::move(broadcast.envelope));
             for (std::uint32_t to = 0; to < nodes_.size(); ++to)
                 if (to != from) later(now + rng_.between(1ms, 40ms), to, from, letters_.size() - 1);

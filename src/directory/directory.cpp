@@ -77,7 +77,7 @@ void Directory::emit_due(base::TimePoint now, Effects& out) {
 }
 
 base::TraceContext Directory::context_for(Cause cause, const base::EndpointId& about) const {
-    return config_.contexts == nullptr ? base::TraceContext{} : config_.contexts->statement(cause, about);
+    return config_.contexts == nullptr ? base::TraceContext{} : config_.contexts->signed_message(cause, about);
 }
 
 void Directory::emit(Occasion occasion, base::TimePoint now, Effects& out) {
@@ -90,11 +90,11 @@ void Directory::emit(Occasion occasion, base::TimePoint now, Effects& out) {
     }
     const Cause cause = cause_of(occasion);
     const base::TraceContext context = context_for(cause, self_);
-    const StatementRef statement = pool().add(own_digest_.speak(occasion, context, now));
+    const SignedMessageRef signed_message = pool().add(own_digest_.speak(occasion, context, now));
     // A full table never lacks the own entry: it is made first.
-    table_.put(statement, Source::self, now);
-    witness(self_, statement->envelope, now);
-    out.emplace_back(BroadcastStatement{statement->envelope, cause, context});
+    table_.put(signed_message, Source::self, now);
+    witness(self_, signed_message->envelope, now);
+    out.emplace_back(BroadcastSignedMessage{signed_message->envelope, cause, context});
 }
 
 void Directory::on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,

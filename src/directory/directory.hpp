@@ -48,7 +48,7 @@
 #include "directory/orphans.hpp"
 #include "directory/own_digest.hpp"
 #include "directory/probes.hpp"
-#include "directory/statement_pool.hpp"
+#include "directory/signed_message_pool.hpp"
 #include "directory/suspicion.hpp"
 #include "directory/table.hpp"
 #include "telemetry/ledger.hpp"
@@ -90,13 +90,13 @@ public:
     // Nobody would hear a refutation: who is under suspicion is so no more.
     void withdraw_suspicions(Effects& out);
 
-    // To be asked before gossip passes a statement on. Junk is counted as refused; nothing else changes.
+    // To be asked before gossip passes a signed message on. Junk is counted as refused; nothing else changes.
     [[nodiscard]] ValidationResult validate(base::ByteView envelope, base::TimePoint now);
-    // The statement claims to be a newer digest of a suspected member. Its signature is not looked at.
+    // The signed message claims to be a newer digest of a suspected member. Its signature is not looked at.
     [[nodiscard]] bool may_refute(base::ByteView envelope) const;
     // `source` is gossip, sync or bootstrap.
-    void on_statement(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
-                      Effects& out);
+    void on_signed_message(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
+                           Effects& out);
     // The link monitor's verdict on a neighbour.
     void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,
                             Effects& out);
@@ -108,7 +108,7 @@ public:
     void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // For reconcile.hpp. True if a statement of `id` with this sequence would be news.
+    // For reconcile.hpp. True if a signed message of `id` with this sequence would be news.
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
     // For a peer that offers a member which has left or died: the leaving digest, or a confirmed accusation. A live
     // member refutes that, and so comes back.
@@ -168,7 +168,7 @@ private:
     void emit_due(base::TimePoint now, Effects& out);
     void refuse(const base::EndpointId& from, Refusal refusal, Effects& out);
     void witness(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) const;
-    [[nodiscard]] bool admits(const wire::Statement& statement, base::TimePoint now) const;
+    [[nodiscard]] bool admits(const wire::SignedMessage& signed_message, base::TimePoint now) const;
 
     [[nodiscard]] std::optional<Refusal> screen(base::ByteView envelope, const wire::HeaderPeek& header,
                                                 base::TimePoint now) const;
@@ -184,14 +184,17 @@ private:
                      Source source, base::TimePoint now);
     [[nodiscard]] bool is_of_other_incarnation(base::ByteView envelope, const base::EndpointId& signer,
                                                base::TimePoint now);
-    void accept_own(const base::EndpointId& from, const wire::Statement& statement, base::TimePoint now, Effects& out);
-    void accept_digest(const StatementRef& pooled, Source source, base::TimePoint now, Effects& out);
-    void accept_leaving(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out);
-    void accept_accusation(const base::EndpointId& from, const wire::Statement& statement, Source source,
+    void accept_own(const base::EndpointId& from, const wire::SignedMessage& signed_message, base::TimePoint now,
+                    Effects& out);
+    void accept_digest(const SignedMessageRef& pooled, Source source, base::TimePoint now, Effects& out);
+    void accept_leaving(const wire::SignedMessage& signed_message, Source source, base::TimePoint now, Effects& out);
+    void accept_accusation(const base::EndpointId& from, const wire::SignedMessage& signed_message, Source source,
                            base::TimePoint now, Effects& out);
     void end_suspicion(const base::EndpointId& id, Refutation by, base::TimePoint now, Effects& out);
-    [[nodiscard]] StatementPool& pool() { return config_.statements != nullptr ? *config_.statements : own_pool_; }
-    void refute(const wire::Statement& statement, base::TimePoint now, Effects& out);
+    [[nodiscard]] SignedMessagePool& pool() {
+        return config_.signed_messages != nullptr ? *config_.signed_messages : own_pool_;
+    }
+    void refute(const wire::SignedMessage& signed_message, base::TimePoint now, Effects& out);
     void note_known_by_mesh(const base::EndpointId& signer, Source source);
 
     void accuse(const base::EndpointId& accused, wire::AccusationReason reason, Weight weight, base::TimePoint now,
@@ -213,7 +216,7 @@ private:
     void survey(base::Now now, Effects& out);
     void keep_up(base::Now now, Effects& out);
 
-    void queue_forward(const wire::Statement& statement, Source source, base::TimePoint now);
+    void queue_forward(const wire::SignedMessage& signed_message, Source source, base::TimePoint now);
     void forward_batch(base::TimePoint now, Effects& out);
     [[nodiscard]] bool still_worth(const Forward& forward) const;
     [[nodiscard]] Row row_of(const base::EndpointId& id, const Entry& entry, base::TimePoint now) const;
@@ -223,7 +226,7 @@ private:
     const base::SecretKey& key_;
     base::Rng& rng_;
     OwnDigest own_digest_;
-    StatementPool own_pool_;
+    SignedMessagePool own_pool_;
     Table table_;
     Suspicions suspicions_;
     Probes probes_;

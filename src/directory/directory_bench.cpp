@@ -54,7 +54,7 @@ struct Ring {
         SyncSession answering(other.directory, one.directory.self(), other.ledger);
         const wire::SyncTurn question = asking.start();
         const SyncStep answer = answering.on_turn(question, now, other.out).value();
-        GRAPEVINE_ASSERT(answer.done && answer.reply->statements.empty(), "the directories are equal");
+        GRAPEVINE_ASSERT(answer.done && answer.reply->signed_messages.empty(), "the directories are equal");
         return wire::encode(wire::MeshFrame(question)).size() + wire::encode(wire::MeshFrame(*answer.reply)).size();
     }
 

@@ -1,5 +1,5 @@
-// Random statements and time against a naive twin. The first byte chooses: digests and leaving alone, compared entry by
-// entry with the twin; or accusations as well, checked for what must hold whatever is said.
+// Random signed messages and time against a reference model. The first byte chooses: digests and leaving alone,
+// compared entry by entry with the model; or accusations as well, checked for what must hold whatever is said.
 
 #include <cstddef>
 #include <cstdint>
@@ -30,7 +30,7 @@ const std::vector<base::SecretKey>& keys() {
 }
 
 // What the directory should know of a member, the long way round.
-struct Twin {
+struct ReferenceModel {
     struct Member {
         bool alive = false;
         bool buried = false;
@@ -96,14 +96,14 @@ private:
             const auto next = directory_->next_deadline();
             GRAPEVINE_ASSERT(!next || *next > now_ || *next == now_, "a deadline exists");
             GRAPEVINE_ASSERT(++turns_ < 100'000, "deadlines make progress");
-            twin_.pass(now_);
+            model_.pass(now_);
         }
         now_ = until;
         directory_->on_deadline(now_, out_);
-        twin_.pass(now_);
+        model_.pass(now_);
     }
 
-    // With `has_links` members name each other, which the twin does not model.
+    // With `has_links` members name each other, which the model does not model.
     void speak(bool has_links) {
         const base::SecretKey& key = keys()[member()];
         wire::Digest digest;
@@ -121,9 +121,9 @@ private:
         const bool damaged = damage >= 240;
         if (damaged) envelope[damage % envelope.size()] ^= static_cast<std::uint8_t>(byte() | 1U);
         const bool sync = byte() % 4 == 0;
-        directory_->on_statement(keys()[1].id(), envelope, sync ? Source::sync : Source::gossip, now_, out_);
+        directory_->on_signed_message(keys()[1].id(), envelope, sync ? Source::sync : Source::gossip, now_, out_);
         if (!damaged && digest.mesh == "mesh1" && key.id() != directory_->self())
-            twin_.hear(key.id(), digest.sequence.value, digest.presence, sync ? 20s : 30s, now_);
+            model_.hear(key.id(), digest.sequence.value, digest.presence, sync ? 20s : 30s, now_);
     }
 
     void accuse() {
@@ -139,7 +139,7 @@ private:
             return;
         }
         const base::SecretKey& accuser = keys()[member()];
-        directory_->on_statement(keys()[1].id(), wire::sign(accuser, claim).envelope, Source::gossip, now_, out_);
+        directory_->on_signed_message(keys()[1].id(), wire::sign(accuser, claim).envelope, Source::gossip, now_, out_);
         for (const Effect& effect : out_)
             GRAPEVINE_ASSERT(!std::holds_alternative<EntryRemoved>(effect), "no accusation kills at once");
     }
@@ -152,7 +152,7 @@ private:
         GRAPEVINE_ASSERT(directory_->snapshot(now_).size() == directory_->size(), "a row for each entry");
         if (accusing) return;
         std::size_t alive = 1;
-        for (const auto& [id, m] : twin_.members) {
+        for (const auto& [id, m] : model_.members) {
             const Entry* entry = directory_->find(id);
             GRAPEVINE_ASSERT((entry != nullptr) == m.alive, "both know the same members");
             if (entry == nullptr) continue;
@@ -170,7 +170,7 @@ private:
     base::Rng rng_{1};
     telemetry::Ledger ledger_;
     std::optional<Directory> directory_;
-    Twin twin_;
+    ReferenceModel model_;
     Effects out_;
 };
 

@@ -57,7 +57,7 @@ TEST(Directory, RefusesEveryForgeryAndCountsItByCause) {
     foreign.mesh = "mesh2";
     node.hear(wire::sign(key(1), foreign).envelope, at(1s));
     EXPECT_EQ(node.refused(Refusal::other_mesh), 1U);
-    node.hear(Bytes(wire::kStatementMax + 1, 1), at(1s));
+    node.hear(Bytes(wire::kSignedMessageMax + 1, 1), at(1s));
     EXPECT_EQ(node.refused(Refusal::oversized), 1U);
     node.hear({}, at(1s));
     node.hear({1, 2, 3}, at(1s));
@@ -249,11 +249,11 @@ TEST(Directory, WhatIsLearnedBySyncIsBroadcastInBatchesByteForByte) {
         node.hear(signed_digest(n, 10), at(1s), Source::sync);
     EXPECT_EQ(node.directory.next_deadline(), at(1s));
     node.deadline(at(1s));
-    EXPECT_EQ(pick<BroadcastStatement>(node.out),
-              (std::vector{BroadcastStatement{signed_digest(1, 10)}, BroadcastStatement{signed_digest(2, 10)}}));
+    EXPECT_EQ(pick<BroadcastSignedMessage>(node.out), (std::vector{BroadcastSignedMessage{signed_digest(1, 10)},
+                                                                   BroadcastSignedMessage{signed_digest(2, 10)}}));
     EXPECT_EQ(node.directory.next_deadline(), at(1050ms));
     node.deadline(at(1050ms));
-    EXPECT_EQ(pick<BroadcastStatement>(node.out), (std::vector{BroadcastStatement{signed_digest(3, 10)}}));
+    EXPECT_EQ(pick<BroadcastSignedMessage>(node.out), (std::vector{BroadcastSignedMessage{signed_digest(3, 10)}}));
     EXPECT_EQ(node.directory.counters().forwarded, 3U);
 }
 
@@ -269,7 +269,7 @@ TEST(Directory, ForwardsAreSparedWhenTheMeshKnowsAndDroppedWhenTooMany) {
     node.hear(signed_digest(1, 10), at(1s), Source::gossip);  // The same words by gossip,
     node.hear(signed_digest(2, 11), at(1s), Source::gossip);  // and newer ones.
     node.deadline(at(1s));
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
     EXPECT_EQ(node.directory.counters().forwards_spared, 2U);
 }
 
@@ -281,7 +281,7 @@ TEST(Directory, ANewcomerForwardsNothing) {
     EXPECT_EQ(node.directory.sync_source(id(1)), Source::bootstrap);
     EXPECT_EQ(node.directory.sync_source(id(2)), Source::sync);
     node.deadline(at(1s));
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
 }
 
 TEST(Directory, ContestsWhatAPeerOffersAlthoughItLeft) {

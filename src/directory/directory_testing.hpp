@@ -1,6 +1,6 @@
 #pragma once
 
-// What the tests of this folder share: fixed keys, statements of others, and effects picked by kind.
+// What the tests of this folder share: fixed keys, signed messages of others, and effects picked by kind.
 
 #include <cstdint>
 #include <string>
@@ -92,7 +92,7 @@ struct Node {
         run([&] { directory.start(now, out); });
     }
     void hear(const Bytes& envelope, TimePoint now, Source source = Source::gossip, std::uint32_t from = 99) {
-        run([&] { directory.on_statement(id(from), envelope, source, now, out); });
+        run([&] { directory.on_signed_message(id(from), envelope, source, now, out); });
     }
     void deadline(TimePoint now) {
         run([&] { directory.on_deadline(now, out); });
@@ -112,17 +112,17 @@ struct Node {
     // Digests among what was broadcast.
     [[nodiscard]] std::vector<wire::Digest> said() const {
         std::vector<wire::Digest> result;
-        for (const auto& broadcast : pick<BroadcastStatement>(out)) {
-            const auto statement = wire::open_statement(broadcast.envelope);
-            if (const auto* d = std::get_if<wire::Digest>(&statement.value().claim)) result.push_back(*d);
+        for (const auto& broadcast : pick<BroadcastSignedMessage>(out)) {
+            const auto signed_message = wire::open_signed_message(broadcast.envelope);
+            if (const auto* d = std::get_if<wire::Digest>(&signed_message.value().claim)) result.push_back(*d);
         }
         return result;
     }
     [[nodiscard]] std::vector<wire::Accusation> accused() const {
         std::vector<wire::Accusation> result;
-        for (const auto& broadcast : pick<BroadcastStatement>(out)) {
-            const auto statement = wire::open_statement(broadcast.envelope);
-            if (const auto* a = std::get_if<wire::Accusation>(&statement.value().claim)) result.push_back(*a);
+        for (const auto& broadcast : pick<BroadcastSignedMessage>(out)) {
+            const auto signed_message = wire::open_signed_message(broadcast.envelope);
+            if (const auto* a = std::get_if<wire::Accusation>(&signed_message.value().claim)) result.push_back(*a);
         }
         return result;
     }

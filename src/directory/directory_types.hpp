@@ -21,14 +21,14 @@
 namespace grapevine::directory {
 
 enum class Cause : std::uint8_t;
-class StatementPool;
+class SignedMessagePool;
 
-// Gives the trace context that a statement of this node carries: it is signed with the rest, so it is asked for just
-// before. `about`: the accused, or this node itself. What the directory does never depends on it.
+// Gives the trace context that a signed message of this node carries: it is signed with the rest, so it is asked for
+// just before. `about`: the accused, or this node itself. What the directory does never depends on it.
 class Contexts {
 public:
     virtual ~Contexts() = default;
-    virtual base::TraceContext statement(Cause cause, const base::EndpointId& about) = 0;
+    virtual base::TraceContext signed_message(Cause cause, const base::EndpointId& about) = 0;
 };
 
 // Says whether the author of a digest may be in this mesh, by what it shows of itself. Asked last, when the signature
@@ -48,13 +48,13 @@ public:
     virtual void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) = 0;
 };
 
-using base::RateLimit;  // Of statements.
+using base::RateLimit;  // Of signed messages.
 
 struct Config {
     std::string mesh;
     std::string type;
-    // Wall time of the start: a restarted node's statements are newer than those of its earlier incarnation without any
-    // state on disk. Where the clock went back, the node jumps above its old number.
+    // Wall time of the start: a restarted node's signed messages are newer than those of its earlier incarnation
+    // without any state on disk. Where the clock went back, the node jumps above its old number.
     base::WallTime started;
     wire::Release release{};  // Of the program, as the digests say it.
 
@@ -86,20 +86,20 @@ struct Config {
 
     // Shared by the nodes of one process, outlives them; null: every signature is verified here.
     base::VerificationMemo* verified = nullptr;
-    StatementPool* statements = nullptr;  // The same; null: the directory has a pool of its own.
-    Contexts* contexts = nullptr;         // Outlives the directory; null: no statement carries a context.
-    Admission* admission = nullptr;       // The same; null: everybody may be in the mesh.
-    Witness* witness = nullptr;           // The same; null: nobody hears.
+    SignedMessagePool* signed_messages = nullptr;  // The same; null: the directory has a pool of its own.
+    Contexts* contexts = nullptr;                  // Outlives the directory; null: no signed message carries a context.
+    Admission* admission = nullptr;                // The same; null: everybody may be in the mesh.
+    Witness* witness = nullptr;                    // The same; null: nobody hears.
 
     std::size_t entries_max = 16384;
     std::size_t tombstones_max = 16384;
     std::size_t deaths_max = 256;     // History kept for display.
-    std::size_t forwards_max = 4096;  // Statements learned by sync that wait to be broadcast.
+    std::size_t forwards_max = 4096;  // Signed messages learned by sync that wait to be broadcast.
     std::size_t forwards_per_batch = 32;
     base::Duration forward_interval = std::chrono::milliseconds(50);
     RateLimit digests_per_signer{10, 20};
     RateLimit accusations_per_signer{8, 64};
-    RateLimit contests{8, 32};  // Statements against zombies offered by sync peers.
+    RateLimit contests{8, 32};  // Signed messages against zombies offered by sync peers.
 };
 
 // Members up to which a mesh counts as small: a word of each to each, every ten seconds, costs next to nothing.
@@ -110,11 +110,12 @@ enum class Observers : std::uint8_t { none, some };
 inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
 // Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
 inline constexpr std::size_t kUnverifiedAccusationsMax = 2 * kAccusersMax;
-inline constexpr std::size_t kProofBytesMax = 1280;  // Of a leaving statement, with a ticket, kept with its tombstone.
+inline constexpr std::size_t kProofBytesMax =
+    1280;  // Of a leaving signed message, with a ticket, kept with its tombstone.
 // How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
 
-// How a statement came, and how an entry is known.
+// How a signed message came, and how an entry is known.
 enum class Source : std::uint8_t {
     self,
     gossip,
@@ -129,7 +130,7 @@ std::string_view name(RemovalCause cause);
 // refreshed: nothing but sequence, counters and load. restarted: by its own word.
 enum class Change : std::uint8_t { refreshed, changed, restarted };
 
-// Why a statement was refused. The first six mirror wire::StatementFault.
+// Why a signed message was refused. The first six mirror wire::SignedMessageFault.
 enum class Refusal : std::uint8_t {
     malformed,
     oversized,
@@ -138,7 +139,7 @@ enum class Refusal : std::uint8_t {
     bad_signature,
     bad_name,
     other_mesh,
-    duplicate,          // The very statement that is known already.
+    duplicate,          // The very signed message that is known already.
     not_newer,          // A digest at or below the known sequence.
     other_incarnation,  // The same, said by a neighbour of itself, while the known one is of another incarnation of it.
     after_removal,      // A digest at or below the sequence with which the entry was removed.
@@ -158,7 +159,7 @@ enum class Refusal : std::uint8_t {
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
 std::string_view name(Refusal refusal);
 
-// Whether gossip should pass a statement on.
+// Whether gossip should pass a signed message on.
 enum class ValidationResult : std::uint8_t {
     good,
     doubtful,  // Useless here, but honest nodes send some: old, of somebody unknown, or of a later release.
@@ -203,7 +204,7 @@ struct Death {
     friend bool operator==(const Death&, const Death&) = default;
 };
 
-// Why a statement is broadcast.
+// Why a signed message is broadcast.
 enum class Cause : std::uint8_t {
     passed_on,  // The words of others, or proof of what was said before.
     first,      // Of this node itself; see own_digest.hpp.
@@ -217,11 +218,11 @@ enum class Cause : std::uint8_t {
 std::string_view name(Cause cause);
 
 // Broadcast these bytes to the mesh, exactly as they are.
-struct BroadcastStatement {
+struct BroadcastSignedMessage {
     base::Bytes envelope;
     Cause cause = Cause::passed_on;
     base::TraceContext context{};  // As Contexts gave it.
-    friend bool operator==(const BroadcastStatement&, const BroadcastStatement&) = default;
+    friend bool operator==(const BroadcastSignedMessage&, const BroadcastSignedMessage&) = default;
 };
 struct EntryAdded {
     base::EndpointId id;
@@ -259,7 +260,7 @@ struct SelfAccused {
     Accuser accuser;
     friend bool operator==(const SelfAccused&, const SelfAccused&) = default;
 };
-// A statement was refused. `from` is the neighbour that handed it on, not necessarily its author.
+// A signed message was refused. `from` is the neighbour that handed it on, not necessarily its author.
 struct Refused {
     base::EndpointId from;
     Refusal refusal = Refusal::malformed;
@@ -277,8 +278,8 @@ struct CompareWith {
     friend bool operator==(const CompareWith&, const CompareWith&) = default;
 };
 
-using Effect = std::variant<BroadcastStatement, EntryAdded, EntryUpdated, EntryRemoved, Suspected, Refuted, SelfAccused,
-                            Refused, ProbeMember, CompareWith>;
+using Effect = std::variant<BroadcastSignedMessage, EntryAdded, EntryUpdated, EntryRemoved, Suspected, Refuted,
+                            SelfAccused, Refused, ProbeMember, CompareWith>;
 using Effects = std::vector<Effect>;
 
 struct Counters {

@@ -33,7 +33,7 @@ void Directory::accuse(const base::EndpointId& accused, wire::AccusationReason r
     const base::TraceContext context = context_for(Cause::accusation, accused);
     base::Bytes envelope = accusation(accused, sequence, wire::AccusationPhase::suspected, reason, context);
     witness(accused, envelope, now);
-    out.emplace_back(BroadcastStatement{std::move(envelope), Cause::accusation, context});
+    out.emplace_back(BroadcastSignedMessage{std::move(envelope), Cause::accusation, context});
 }
 
 void Directory::pass_verdicts(base::Now now, Effects& out) {
@@ -51,7 +51,7 @@ void Directory::die(const base::EndpointId& id, base::TimePoint now, Effects& ou
         const base::TraceContext context = context_for(Cause::confirmation, id);
         base::Bytes envelope = accusation(id, sequence, wire::AccusationPhase::confirmed, own->reason, context);
         witness(id, envelope, now);
-        out.emplace_back(BroadcastStatement{std::move(envelope), Cause::confirmation, context});
+        out.emplace_back(BroadcastSignedMessage{std::move(envelope), Cause::confirmation, context});
     }
     remove(id, RemovalCause::died, std::move(accusers), now, out);
 }
@@ -90,11 +90,11 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     out.emplace_back(EntryRemoved{id, cause, std::move(accusers), entry->digest().addrs, std::move(name)});
 }
 
-void Directory::queue_forward(const wire::Statement& statement, Source source, base::TimePoint now) {
+void Directory::queue_forward(const wire::SignedMessage& signed_message, Source source, base::TimePoint now) {
     if (source != Source::sync) return;
     if (forwards_.empty()) forward_at_ = std::max(forward_at_, now);
-    Forward forward{statement.signer, std::nullopt, statement.envelope};
-    if (const auto* digest = std::get_if<wire::Digest>(&statement.claim)) forward.sequence = digest->sequence;
+    Forward forward{signed_message.signer, std::nullopt, signed_message.envelope};
+    if (const auto* digest = std::get_if<wire::Digest>(&signed_message.claim)) forward.sequence = digest->sequence;
     if (forwards_.push(std::move(forward)) == base::Admitted::no) ++counters_.forwards_dropped;
 }
 
@@ -110,7 +110,7 @@ void Directory::forward_batch(base::TimePoint now, Effects& out) {
         }
         ++sent;
         ++counters_.forwarded;
-        out.emplace_back(BroadcastStatement{std::move(forward->envelope)});
+        out.emplace_back(BroadcastSignedMessage{std::move(forward->envelope)});
     }
     forward_at_ = now + config_.forward_interval;
 }

@@ -5,11 +5,11 @@
 //
 // Rules, with their reasons:
 //  1. One such digest proves nothing: a node that restarts with a clock behind hears the last words of its former
-//     incarnation. It answers with a higher sequence, which the dead cannot answer. A twin does, and so
+//     incarnation. It answers with a higher sequence, which the dead cannot answer. A second process does, and so
 //     the third within kWindow, each newer than the one before, is the proof. Those that come within kApart count
 //     as one: an answer takes longer, and a new neighbour repeats the last words of the dead in one breath.
 //     Its digests may also count lower than ours, or alike: what was said since this node started, and bears another
-//     beginning, is a twin's as well.
+//     beginning, is a duplicate's as well.
 //  2. Of two with one key, the one that started later yields (of two that started in the same millisecond, the one with
 //     the larger addresses): both can tell from each other's digests who that is. What yielding means is the owner's
 //     business.

@@ -66,7 +66,7 @@ private:
         return std::nullopt;
     }
 
-    // An accusation by hearsay alone stops no chain: anybody can make one.
+    // An unverified accusation stops no chain: anybody can make one.
     [[nodiscard]] bool is_doubted(const base::EndpointId& id) const {
         const Suspicion* suspicion = suspicions_.find(id);
         return suspicion != nullptr && suspicion->weight > 0;

@@ -172,11 +172,11 @@ std::optional<base::TimePoint> OwnDigest::next_deadline() const {
     return base::earliest(next, change_at());
 }
 
-wire::Statement OwnDigest::speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now) {
+wire::SignedMessage OwnDigest::speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now) {
     if (occasion == Occasion::leaving) {
         phase_ = Phase::left;
         digest_.presence = wire::Presence::leaving;
-        digest_.addrs.clear();  // Nobody needs them any more, and the statement is kept as proof.
+        digest_.addrs.clear();  // Nobody needs them any more, and the signed message is kept as proof.
         digest_.neighbors.clear();
     }
     if (occasion == Occasion::urgent) urgent_after_ = now + config_.urgent_interval;

@@ -142,7 +142,7 @@ TEST(OwnDigest, LeavingIsTheLastWord) {
     ASSERT_EQ(node.said().size(), 1U);
     EXPECT_EQ(node.said()[0].presence, wire::Presence::leaving);
     EXPECT_EQ(node.said()[0].sequence, wire::Sequence{5001});
-    EXPECT_LE(pick<BroadcastStatement>(node.out)[0].envelope.size(), kProofBytesMax);
+    EXPECT_LE(pick<BroadcastSignedMessage>(node.out)[0].envelope.size(), kProofBytesMax);
     node.run([&] { node.directory.set_neighbors({id(1)}, at(5s), node.out); });
     node.hear(signed_accusation(1, id(0), 5001), at(6s));
     EXPECT_TRUE(node.said().empty());

@@ -28,7 +28,7 @@ wire::Fingerprint summary_of(std::map<base::EndpointId, Entry>::const_iterator f
                              std::map<base::EndpointId, Entry>::const_iterator last) {
     FingerprintSum sum;
     for (; first != last; ++first)
-        sum += first->second.statement->hash;
+        sum += first->second.signed_message->hash;
     return sum.value();
 }
 
@@ -59,7 +59,7 @@ base::Status check_limits(const wire::SyncTurn& turn) {
     if (turn.ranges.size() > wire::kSyncRangesMax) return broken("too many ranges");
     if (items > wire::kSyncItemsMax) return broken("too many entries listed");
     if (turn.wanted.size() > wire::kSyncItemsMax) return broken("too many ids wanted");
-    if (turn.statements.size() > wire::kSyncStatementsMax) return broken("too many statements");
+    if (turn.signed_messages.size() > wire::kSyncSignedMessagesMax) return broken("too many signed messages");
     for (std::size_t i = 1; i < turn.ranges.size(); ++i)
         if (turn.ranges[i].from <= turn.ranges[i - 1].from) return broken("ranges out of order");
     return {};
@@ -96,7 +96,7 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
     over_ = true;  // Unless all goes well.
     if (++tally_.turns > kTurnsMax) return broken("more than " + std::to_string(kTurnsMax) + " turns");
     if (const auto status = check_limits(turn); !status) return tl::unexpected(status.error());
-    if (const auto status = take_statements(turn, now, out); !status) return tl::unexpected(status.error());
+    if (const auto status = take_signed_messages(turn, now, out); !status) return tl::unexpected(status.error());
     for (const auto& [id, sequence] : turn.tombstones)
         directory_.on_tombstone(id, sequence, now, out);
     if (turn.ranges.empty() && turn.wanted.empty()) {
@@ -115,14 +115,14 @@ base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::Ti
     return step;
 }
 
-base::Status SyncSession::take_statements(const wire::SyncTurn& turn, base::TimePoint now, Effects& out) {
-    for (const base::Bytes& envelope : turn.statements) {
-        ++tally_.statements_received;
+base::Status SyncSession::take_signed_messages(const wire::SyncTurn& turn, base::TimePoint now, Effects& out) {
+    for (const base::Bytes& envelope : turn.signed_messages) {
+        ++tally_.signed_messages_received;
         const std::size_t before = out.size();
-        directory_.on_statement(peer_, envelope, source_, now, out);
+        directory_.on_signed_message(peer_, envelope, source_, now, out);
         const auto refusal = refusal_in(out, before);
         if (!refusal) continue;
-        if (is_hostile(*refusal)) return broken("a statement refused as " + std::string(name(*refusal)));
+        if (is_hostile(*refusal)) return broken("a signed message refused as " + std::string(name(*refusal)));
         const auto seen = *refusal == Refusal::after_removal ? wire::peek_header(envelope) : std::nullopt;
         if (seen) contest(seen->signer, seen->sequence, now);
     }
@@ -139,7 +139,7 @@ void SyncSession::contest(const base::EndpointId& id, wire::Sequence sequence, b
 // At the end of the exchange: what can no longer be told to the peer alone.
 void SyncSession::broadcast_proofs(Effects& out) {
     for (base::Bytes& proof : proofs_)
-        out.emplace_back(BroadcastStatement{std::move(proof)});
+        out.emplace_back(BroadcastSignedMessage{std::move(proof)});
     proofs_.clear();
 }
 
@@ -147,7 +147,7 @@ base::Status SyncSession::take_ranges(const wire::SyncTurn& turn, base::TimePoin
     for (std::size_t i = 0; i < turn.ranges.size(); ++i) {
         const wire::SyncRange& range = turn.ranges[i];
         OpenRange open{range.from, std::nullopt};
-        // The mark of rule 3 ends no range: the answer would have it, too, or have it twice.
+        // The marker ends no range: the answer would have it, too, or have it twice.
         if (i + 1 < turn.ranges.size() && turn.ranges[i + 1].from != largest_id()) open.to = turn.ranges[i + 1].from;
         if (std::holds_alternative<std::monostate>(range.content)) continue;
         if (range.from == largest_id()) return broken("entries at the largest id");
@@ -210,7 +210,7 @@ wire::SyncTurn SyncSession::compose() {
     fill_ranges(turn);
     fill_wanted(turn);
     turn.tombstones = std::exchange(tombstones_, {});
-    fill_statements(turn);
+    fill_signed_messages(turn);
     if (has_more())
         turn.ranges.push_back({largest_id(), std::monostate{}});
     else if (peer_has_more_ && turn.ranges.empty() && turn.wanted.empty())
@@ -230,7 +230,7 @@ void SyncSession::fill_ranges(wire::SyncTurn& turn) {
            items <= kTurnItemsMax - kListMax) {
         const OpenRange range = pending_.front();
         pending_.pop_front();
-        if (!covered || range.from < *covered) continue;  // Said twice by a peer that breaks rule 2.
+        if (!covered || range.from < *covered) continue;  // Said twice by a faulty peer.
         if (*covered < range.from && !turn.ranges.empty()) turn.ranges.push_back({*covered, std::monostate{}});
         for (wire::SyncRange& part : answer(range)) {
             items += items_of(part);
@@ -241,7 +241,7 @@ void SyncSession::fill_ranges(wire::SyncTurn& turn) {
     if (covered && !turn.ranges.empty()) turn.ranges.push_back({*covered, std::monostate{}});
 }
 
-// Rule 2: all entries of the range, or fingerprints of about equal shares of them.
+// All entries of the range, or fingerprints of about equal shares of them.
 std::vector<wire::SyncRange> SyncSession::answer(const OpenRange& range) const {
     static_assert(kOctants == kBranches);
     std::vector<wire::SyncRange> parts;
@@ -276,21 +276,23 @@ void SyncSession::fill_wanted(wire::SyncTurn& turn) {
     }
 }
 
-void SyncSession::fill_statements(wire::SyncTurn& turn) {
+void SyncSession::fill_signed_messages(wire::SyncTurn& turn) {
     std::size_t bytes = turn.tombstones.size() * sizeof(wire::KnownEntry);
-    const auto room = [&] { return turn.statements.size() < wire::kSyncStatementsMax && bytes < kTurnStatementBytes; };
+    const auto room = [&] {
+        return turn.signed_messages.size() < wire::kSyncSignedMessagesMax && bytes < kTurnSignedMessageBytes;
+    };
     while (!owed_.empty() && room()) {
         const Entry* entry = directory_.find(owed_.front());
         owed_.pop_front();
         if (entry == nullptr) continue;  // Removed since.
         bytes += entry->envelope().size();
-        turn.statements.push_back(entry->envelope());
+        turn.signed_messages.push_back(entry->envelope());
     }
     for (; !proofs_.empty() && room(); proofs_.pop_front()) {
         bytes += proofs_.front().size();
-        turn.statements.push_back(std::move(proofs_.front()));
+        turn.signed_messages.push_back(std::move(proofs_.front()));
     }
-    tally_.statements_sent += turn.statements.size();
+    tally_.signed_messages_sent += turn.signed_messages.size();
 }
 
 SyncSession::Slice SyncSession::slice(const OpenRange& range) const {

@@ -2,7 +2,7 @@
 
 // Reconciliation of two directories over one stream, by range-based set reconciliation (Meyer, "Range-Based Set
 // Reconciliation", SRDS 2023, section 3): the peers compare fingerprints of ranges of ids, split the ranges that
-// differ, list the small ones, and exchange only the statements in which they differ. Bytes go with the difference
+// differ, list the small ones, and exchange only the signed messages in which they differ. Bytes go with the difference
 // times the logarithm of the directory, not with the directory.
 //
 // Rules:
@@ -10,16 +10,17 @@
 //     and wanted ids, which ends the exchange (wire/mesh.hpp).
 //  2. A range that has its peer's fingerprint is equal and is not mentioned again. One that differs is answered by the
 //     list of entries if they are at most kListMax, else by kBranches fingerprints. A list is answered by the
-//     statements the peer lacks and by the ids wanted. The first branches are the octants (table.hpp), whose sums are
-//     kept: so it takes no longer to find that two large directories are equal than two small ones.
+//     signed messages the peer lacks and by the ids wanted. The first branches are the octants (table.hpp), whose sums
+//     are kept: so it takes no longer to find that two large directories are equal than two small ones.
 //  3. What does not fit into a turn waits for the next. A turn whose last range starts at the largest id and says
 //     nothing means "I have more to send": the peer must not end. It is followed by whatever the peer has, if only the
 //     range from the smallest id that says nothing ("go on").
-//  4. Statements go through Directory::on_statement. Members that the peer offers although they have left or died are
-//     contested. The initiator also asks for the members that it has lost, and gets the tombstones that the peer has.
+//  4. Signed messages go through Directory::on_signed_message. Members that the peer offers although they have left or
+//     died are contested. The initiator also asks for the members that it has lost, and gets the tombstones that the
+//     peer has.
 //  5. A turn that breaks a rule (ranges or items out of order, items outside their range, lists over their limits,
-//     statements that no honest peer passes on, more than kTurnsMax turns) ends the session with an error that names
-//     it.
+//     signed messages that no honest peer passes on, more than kTurnsMax turns) ends the session with an error that
+//     names it.
 
 #include <cstdint>
 #include <deque>
@@ -45,7 +46,7 @@ inline constexpr std::size_t kTurnsMax = 1024;
 inline constexpr std::size_t kTurnRangesMax = 160;
 inline constexpr std::size_t kTurnItemsMax = 320;
 inline constexpr std::size_t kTurnWantedMax = 256;
-inline constexpr std::size_t kTurnStatementBytes = 24U * 1024U;
+inline constexpr std::size_t kTurnSignedMessageBytes = 24U * 1024U;
 inline constexpr std::size_t kPendingRangesMax = 4096;
 inline constexpr std::size_t kLostAskedMax = 1024;
 
@@ -56,8 +57,8 @@ struct SyncStep {
 
 struct SyncTally {
     std::uint64_t turns = 0;  // Sent and received.
-    std::uint64_t statements_sent = 0;
-    std::uint64_t statements_received = 0;
+    std::uint64_t signed_messages_sent = 0;
+    std::uint64_t signed_messages_received = 0;
     std::uint64_t contested = 0;
     friend bool operator==(const SyncTally&, const SyncTally&) = default;
 };
@@ -92,7 +93,7 @@ private:
     using Entries = std::map<base::EndpointId, Entry>;
     using Slice = std::pair<Entries::const_iterator, Entries::const_iterator>;
 
-    base::Status take_statements(const wire::SyncTurn& turn, base::TimePoint now, Effects& out);
+    base::Status take_signed_messages(const wire::SyncTurn& turn, base::TimePoint now, Effects& out);
     base::Status take_ranges(const wire::SyncTurn& turn, base::TimePoint now);
     void take_summary(const wire::Fingerprint& summary, const OpenRange& range);
     base::Status take_list(const std::vector<wire::KnownEntry>& items, const OpenRange& range, base::TimePoint now);
@@ -104,7 +105,7 @@ private:
     wire::SyncTurn compose();
     void fill_ranges(wire::SyncTurn& turn);
     void fill_wanted(wire::SyncTurn& turn);
-    void fill_statements(wire::SyncTurn& turn);
+    void fill_signed_messages(wire::SyncTurn& turn);
     [[nodiscard]] std::vector<wire::SyncRange> answer(const OpenRange& range) const;
     [[nodiscard]] Slice slice(const OpenRange& range) const;
     [[nodiscard]] bool has_more() const;
@@ -115,7 +116,7 @@ private:
     base::TimePoint neighbor_since_ = base::TimePoint::max();
     std::deque<OpenRange> pending_;  // Differing ranges not answered yet, in order.
     std::deque<base::EndpointId> wanted_;
-    std::deque<base::EndpointId> owed_;         // Ids whose statements the peer lacks.
+    std::deque<base::EndpointId> owed_;         // Ids whose signed messages the peer lacks.
     std::set<base::EndpointId> ever_owed_;      // Each at most once per session.
     std::deque<base::Bytes> proofs_;            // Answers to contested entries.
     std::vector<wire::KnownEntry> tombstones_;  // For the wanted ids of the last turn.

@@ -32,9 +32,9 @@ private:
     std::size_t at_ = 0;
 };
 
-const std::vector<wire::Statement>& statements() {
-    static const std::vector<wire::Statement> all = [] {
-        std::vector<wire::Statement> made;
+const std::vector<wire::SignedMessage>& signed_messages() {
+    static const std::vector<wire::SignedMessage> all = [] {
+        std::vector<wire::SignedMessage> made;
         for (std::uint8_t n = 1; n <= 60; ++n) {
             wire::Digest digest;
             digest.mesh = "mesh1";
@@ -50,7 +50,7 @@ const std::vector<wire::Statement>& statements() {
 
 base::EndpointId some_id(Input& in) {
     const std::uint8_t choice = in.byte();
-    if (choice < statements().size()) return statements()[choice].signer;
+    if (choice < signed_messages().size()) return signed_messages()[choice].signer;
     base::EndpointId id;
     id.bytes.fill(choice == 255 ? 0xff : 0);
     id.bytes[0] = choice;
@@ -77,7 +77,7 @@ wire::SyncTurn some_turn(Input& in) {
     for (std::uint8_t n = in.byte() % 4; n > 0; --n)
         turn.wanted.push_back(some_id(in));
     for (std::uint8_t n = in.byte() % 4; n > 0; --n)
-        turn.statements.push_back(statements()[in.byte() % statements().size()].envelope);
+        turn.signed_messages.push_back(signed_messages()[in.byte() % signed_messages().size()].envelope);
     return turn;
 }
 
@@ -113,9 +113,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     directory.start(now, out);
     const bool raw = in.byte() % 2 == 1;
     for (std::uint8_t n = in.byte() % 64; n > 0; --n)
-        directory.on_statement(key.id(), statements()[in.byte() % statements().size()].envelope, Source::gossip, now,
-                               out);
-    SyncSession session(directory, statements()[0].signer, ledger);
+        directory.on_signed_message(key.id(), signed_messages()[in.byte() % signed_messages().size()].envelope,
+                                    Source::gossip, now, out);
+    SyncSession session(directory, signed_messages()[0].signer, ledger);
     if (in.byte() % 2 == 0) check(session.start());
     while (!in.empty()) {
         const auto turn = raw ? raw_turn(in) : some_turn(in);

@@ -16,7 +16,7 @@ using namespace testing;
 
 struct Cost {
     std::size_t bytes = 0;
-    std::size_t statement_bytes = 0;
+    std::size_t signed_message_bytes = 0;
     std::size_t turns = 0;
 };
 
@@ -30,8 +30,8 @@ wire::SyncTurn over_the_wire(const wire::SyncTurn& turn, Cost& cost) {
     EXPECT_EQ(std::get<wire::SyncTurn>(*decoded), turn);
     cost.bytes += frame.size();
     ++cost.turns;
-    for (const Bytes& statement : turn.statements)
-        cost.statement_bytes += statement.size();
+    for (const Bytes& signed_message : turn.signed_messages)
+        cost.signed_message_bytes += signed_message.size();
     return std::get<wire::SyncTurn>(*decoded);
 }
 
@@ -60,8 +60,8 @@ std::map<EndpointId, std::uint64_t> known(const Node& node) {
     return result;
 }
 
-// Statements of `count` members, made once: signing is most of the time of these tests.
-const std::vector<Bytes>& statements(std::size_t count) {
+// Signed messages of `count` members, made once: signing is most of the time of these tests.
+const std::vector<Bytes>& signed_messages(std::size_t count) {
     static std::vector<Bytes> all;
     while (all.size() < count)
         all.push_back(signed_digest(static_cast<std::uint32_t>(1000 + all.size()), 1'700'000'000'000));
@@ -74,17 +74,17 @@ TEST(Reconcile, ANewcomerLearnsAllAndIsLearned) {
     old.start();
     newcomer.start();
     for (std::size_t i = 0; i < 300; ++i)
-        old.hear(statements(300)[i], at(1s));
+        old.hear(signed_messages(300)[i], at(1s));
     const Cost cost = exchange(newcomer, old, at(2s));
     EXPECT_EQ(known(old), known(newcomer));
     EXPECT_EQ(newcomer.directory.size(), 302U);
     EXPECT_EQ(newcomer.directory.find(id(1))->source, Source::bootstrap);
     EXPECT_EQ(old.directory.find(id(2))->source, Source::sync);
     newcomer.run_until(at(2s));
-    EXPECT_TRUE(pick<BroadcastStatement>(newcomer.out).empty());  // The mesh knows it already,
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(newcomer.out).empty());  // The mesh knows it already,
     old.run_until(at(2s));
-    EXPECT_EQ(pick<BroadcastStatement>(old.out).size(), 1U);  // but not the newcomer.
-    EXPECT_LT(cost.bytes - cost.statement_bytes, 3000U);
+    EXPECT_EQ(pick<BroadcastSignedMessage>(old.out).size(), 1U);  // but not the newcomer.
+    EXPECT_LT(cost.bytes - cost.signed_message_bytes, 3000U);
     EXPECT_EQ(old.ledger[telemetry::Kind::sync_session].alive(), 0U);
 }
 
@@ -113,11 +113,11 @@ TEST(Reconcile, ANewcomerWhoseFirstExchangeBrokeOffPassesNothingOn) {
     SyncSession again(newcomer.directory, id(1), newcomer.ledger);
     again.resume_bootstrap();
     wire::SyncTurn rest;
-    rest.statements = {signed_digest(4, 10)};
+    rest.signed_messages = {signed_digest(4, 10)};
     ASSERT_TRUE(again.on_turn(rest, at(2s), newcomer.out));
     newcomer.run_until(at(3s));
     EXPECT_EQ(newcomer.directory.size(), 3U);
-    EXPECT_TRUE(pick<BroadcastStatement>(newcomer.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(newcomer.out).empty());
 }
 
 TEST(Reconcile, TheLastRangeDiffersWhileBothSidesHaveMoreToSend) {
@@ -125,7 +125,7 @@ TEST(Reconcile, TheLastRangeDiffersWhileBothSidesHaveMoreToSend) {
     node.start();
     wire::SyncTurn turn;
     for (std::size_t i = 0; i < 300; ++i) {
-        node.hear(statements(300)[i], at(1s));
+        node.hear(signed_messages(300)[i], at(1s));
         turn.wanted.push_back(id(static_cast<std::uint32_t>(1000 + i)));
     }
     turn.ranges = {{{}, wire::Fingerprint{}}, {{}, std::monostate{}}};
@@ -140,7 +140,7 @@ TEST(Reconcile, TheLastRangeDiffersWhileBothSidesHaveMoreToSend) {
 TEST(Reconcile, BytesGoWithTheDifference) {
     constexpr std::size_t kMembers = 1000;
     // style: allow log, because the figures are the point.
-    std::printf("  difference  turns   bytes  of which statements\n");
+    std::printf("  difference  turns   bytes  of which signed messages\n");
     std::size_t without_difference = 0;
     for (const std::size_t difference : {0U, 1U, 10U, 100U, 500U}) {
         Node a(1);
@@ -151,18 +151,18 @@ TEST(Reconcile, BytesGoWithTheDifference) {
         b.hear(a.directory.find(id(1))->envelope(), at(1s));
         for (std::size_t i = 0; i < kMembers; ++i) {
             // Half of the difference is missing here, half there.
-            if (i >= difference || i % 2 == 0) a.hear(statements(kMembers)[i], at(1s));
-            if (i >= difference || i % 2 == 1) b.hear(statements(kMembers)[i], at(1s));
+            if (i >= difference || i % 2 == 0) a.hear(signed_messages(kMembers)[i], at(1s));
+            if (i >= difference || i % 2 == 1) b.hear(signed_messages(kMembers)[i], at(1s));
         }
         const Cost cost = exchange(a, b, at(2s));
         // style: allow log, because the figures are the point.
-        std::printf("  %10zu  %5zu  %6zu  %zu\n", difference, cost.turns, cost.bytes, cost.statement_bytes);
+        std::printf("  %10zu  %5zu  %6zu  %zu\n", difference, cost.turns, cost.bytes, cost.signed_message_bytes);
         EXPECT_EQ(known(a), known(b));
         EXPECT_EQ(a.directory.size(), kMembers + 2);
         if (difference == 0) without_difference = cost.bytes;
-        // Each difference costs its statement and at most a path of three levels.
-        EXPECT_LE(cost.bytes - cost.statement_bytes, without_difference + 100 + difference * 2500);
-        EXPECT_LE(cost.bytes - cost.statement_bytes, 80'000U);
+        // Each difference costs its signed message and at most a path of three levels.
+        EXPECT_LE(cost.bytes - cost.signed_message_bytes, without_difference + 100 + difference * 2500);
+        EXPECT_LE(cost.bytes - cost.signed_message_bytes, 80'000U);
         EXPECT_LT(cost.turns, 40U);
     }
     EXPECT_LT(without_difference, 500U);
@@ -205,8 +205,8 @@ TEST(Reconcile, SidesOfAnySizesEndUpEqual) {
         const double in_b = rng.unit();
         const std::size_t members = rng.below(250);
         for (std::size_t i = 0; i < members; ++i) {
-            if (rng.chance(in_a)) a.hear(statements(250)[i], at(1s));
-            if (rng.chance(in_b)) b.hear(statements(250)[i], at(1s));
+            if (rng.chance(in_a)) a.hear(signed_messages(250)[i], at(1s));
+            if (rng.chance(in_b)) b.hear(signed_messages(250)[i], at(1s));
             if (rng.chance(0.05))
                 b.hear(signed_digest(static_cast<std::uint32_t>(1000 + i), 1'700'000'000'001), at(1s));
         }
@@ -214,7 +214,7 @@ TEST(Reconcile, SidesOfAnySizesEndUpEqual) {
         EXPECT_EQ(known(a), known(b)) << "round " << round;
         const Cost again = exchange(b, a, at(2s));
         EXPECT_LE(again.turns, 2U);
-        EXPECT_EQ(again.statement_bytes, 0U);
+        EXPECT_EQ(again.signed_message_bytes, 0U);
     }
 }
 
@@ -233,7 +233,8 @@ TEST(Reconcile, WhatLeftHereIsNotTakenBackAndThePeerIsTold) {
     EXPECT_EQ(b.directory.find(id(5)), nullptr);
     EXPECT_EQ(b.directory.counters().left, 1U);
     b.run_until(at(3s));  // And b tells its part of the mesh.
-    EXPECT_NE(std::find(b.out.begin(), b.out.end(), Effect(BroadcastStatement{signed_leaving(5, 11)})), b.out.end());
+    EXPECT_NE(std::find(b.out.begin(), b.out.end(), Effect(BroadcastSignedMessage{signed_leaving(5, 11)})),
+              b.out.end());
 }
 
 TEST(Reconcile, AContestThatComesTooLateForTheExchangeIsBroadcast) {
@@ -247,8 +248,8 @@ TEST(Reconcile, AContestThatComesTooLateForTheExchangeIsBroadcast) {
     }
     a.hear(signed_leaving(5, 11), at(2s));
     b.hear(signed_digest(5, 10), at(2s));
-    exchange(a, b, at(3s));  // b answers the first list with its statement, and that is the end.
-    EXPECT_EQ(pick<BroadcastStatement>(a.out), (std::vector{BroadcastStatement{signed_leaving(5, 11)}}));
+    exchange(a, b, at(3s));  // b answers the first list with its signed message, and that is the end.
+    EXPECT_EQ(pick<BroadcastSignedMessage>(a.out), (std::vector{BroadcastSignedMessage{signed_leaving(5, 11)}}));
 }
 
 TEST(Reconcile, AZombieIsAccusedToThePeerThatOffersIt) {
@@ -312,10 +313,10 @@ TEST(Reconcile, HostileTurnsEndTheSession) {
         {"an entry outside its range", Turn{{list_at({}, {entry}), {numbered(5), std::monostate{}}}, {}, {}}},
         {"too many entries listed", Turn{{list_at({}, std::vector(wire::kSyncItemsMax + 1, entry))}, {}, {}}},
         {"too many ids wanted", Turn{{}, std::vector<EndpointId>(wire::kSyncItemsMax + 1), {}}},
-        {"too many statements", Turn{{}, {}, std::vector<Bytes>(wire::kSyncStatementsMax + 1)}},
+        {"too many signed messages", Turn{{}, {}, std::vector<Bytes>(wire::kSyncSignedMessagesMax + 1)}},
         {"entries at the largest id", Turn{{{last, wire::Fingerprint{}}}, {}, {}}},
-        {"a statement refused as bad_signature", Turn{{{{}, std::monostate{}}}, {}, {forged}}},
-        {"a statement refused as malformed", Turn{{}, {}, {Bytes{1}}}},
+        {"a signed message refused as bad_signature", Turn{{{{}, std::monostate{}}}, {}, {forged}}},
+        {"a signed message refused as malformed", Turn{{}, {}, {Bytes{1}}}},
     };
     for (const auto& [rule, turn] : hostile) {
         Node node;

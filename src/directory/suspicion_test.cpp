@@ -264,7 +264,7 @@ TEST(Accusing, TheFalselyDeadIsContestedRefutesAndComesBack) {
     living.start();
     living.hear(*proof, at(7s), Source::sync);
     ASSERT_EQ(living.said().size(), 1U);
-    node.hear(pick<BroadcastStatement>(living.out)[0].envelope, at(8s));
+    node.hear(pick<BroadcastSignedMessage>(living.out)[0].envelope, at(8s));
     EXPECT_EQ(pick<EntryAdded>(node.out), (std::vector{EntryAdded{id(1), Source::gossip}}));
     EXPECT_EQ(node.directory.counters().returned, 1U);
 }

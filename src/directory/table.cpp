@@ -5,9 +5,9 @@
 
 namespace grapevine::directory {
 
-Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
-    const base::EndpointId id = statement->signer;
-    const auto& digest = std::get<wire::Digest>(statement->claim);
+Entry& Table::put(SignedMessageRef signed_message, Source source, base::TimePoint now) {
+    const base::EndpointId id = signed_message->signer;
+    const auto& digest = std::get<wire::Digest>(signed_message->claim);
     const std::string& type = digest.type;
     auto found = entries_.find(id);
     if (found == entries_.end()) {
@@ -26,10 +26,10 @@ Entry& Table::put(StatementRef statement, Source source, base::TimePoint now) {
         names_.insert(type, id);
     }
     Entry& entry = found->second;
-    if (entry.statement) octant_sums_[octant_of(id)] -= entry.statement->hash;
-    octant_sums_[octant_of(id)] += statement->hash;
-    if (!entry.statement || entry.digest().addrs != digest.addrs) ++version_;
-    entry.statement = std::move(statement);
+    if (entry.signed_message) octant_sums_[octant_of(id)] -= entry.signed_message->hash;
+    octant_sums_[octant_of(id)] += signed_message->hash;
+    if (!entry.signed_message || entry.digest().addrs != digest.addrs) ++version_;
+    entry.signed_message = std::move(signed_message);
     entry.source = source;
     entry.unverified_accusations = 0;
     entry.heard_at = now;
@@ -80,7 +80,7 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
     entries_.erase(found);
     if (entry.stale_at) stale_.erase({*entry.stale_at, id});
     names_.erase(entry.digest().type, id);
-    octant_sums_[octant_of(id)] -= entry.statement->hash;
+    octant_sums_[octant_of(id)] -= entry.signed_message->hash;
     ++version_;
     if (cause == RemovalCause::unlisted) return entry;
     bury(id, Tombstone{entry.digest().sequence,

@@ -22,20 +22,20 @@
 #include "directory/directory_types.hpp"
 #include "directory/fingerprint.hpp"
 #include "directory/names.hpp"
-#include "directory/statement_pool.hpp"
+#include "directory/signed_message_pool.hpp"
 #include "telemetry/ledger.hpp"
 #include "wire/digest.hpp"
 
 namespace grapevine::directory {
 
 struct Entry {
-    [[nodiscard]] const wire::Digest& digest() const { return *std::get_if<wire::Digest>(&statement->claim); }
-    [[nodiscard]] const base::Bytes& envelope() const { return statement->envelope; }
+    [[nodiscard]] const wire::Digest& digest() const { return *std::get_if<wire::Digest>(&signed_message->claim); }
+    [[nodiscard]] const base::Bytes& envelope() const { return signed_message->envelope; }
     [[nodiscard]] bool names(const base::EndpointId& neighbor) const {
         return std::ranges::find(digest().neighbors, neighbor) != digest().neighbors.end();
     }
 
-    StatementRef statement;  // A digest.
+    SignedMessageRef signed_message;  // A digest.
     Source source = Source::gossip;
     base::TimePoint heard_at;
     std::optional<base::TimePoint> stale_at;  // Never for this node itself, nor for a member that is kept by its links.
@@ -55,7 +55,7 @@ struct Tombstone {
     wire::Sequence sequence;
     RemovalCause cause = RemovalCause::stale;
     std::string type;
-    base::Bytes proof;  // The leaving statement, at most kProofBytesMax, else empty.
+    base::Bytes proof;  // The leaving signed message, at most kProofBytesMax, else empty.
     base::TimePoint until;
     base::TokenBucket digests;  // Removal does not refill them.
     base::TokenBucket accusations;
@@ -85,7 +85,7 @@ public:
     Table(const Config& config, telemetry::Ledger& ledger) : config_(config), ledger_(ledger) {}
 
     // Makes or replaces the entry. Room must have been made.
-    Entry& put(StatementRef statement, Source source, base::TimePoint now);
+    Entry& put(SignedMessageRef signed_message, Source source, base::TimePoint now);
     // It was heard of at that earlier time.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
     // What a survey has found. A member that is linked with this node does not go stale.

@@ -58,7 +58,7 @@ TEST(Upkeep, LinkedMembersStayForADayWithoutAWordAndAreProbedOnceAMinute) {
     Chain node;
     const Effects effects = node.live_until(at(24h));
     EXPECT_EQ(node.directory.size(), 5U);
-    EXPECT_TRUE(pick<BroadcastStatement>(effects).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(effects).empty());
     EXPECT_TRUE(pick<CompareWith>(effects).empty());
     EXPECT_NEAR(static_cast<double>(pick<ProbeMember>(effects).size()), 24 * 60, 60);
     EXPECT_EQ(node.directory.unheard_for(*node.directory.find(id(3)), at(24h)), 0s);
@@ -121,7 +121,7 @@ TEST(Upkeep, LostMembersThatASyncPeerHasBuriedGoStaleAtOnce) {
     EXPECT_EQ(node.directory.counters().stale, 2U);
     EXPECT_FALSE(node.directory.is_suspected(id(1)));
     EXPECT_NE(node.directory.find(id(1)), nullptr) << "it is linked";
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
     node.hear(linked_digest(3, 1, {2}), at(16s), Source::sync);
     EXPECT_NE(node.directory.find(id(3)), nullptr) << "if the peer lied, the same digest brings it back";
 }
@@ -135,7 +135,7 @@ TEST(Upkeep, AFalseTombstoneSpreadsNoFurtherAndMakesItsVictimAccuseNobody) {
     turn.tombstones = {{id(3), wire::Sequence{1}}};
     node.run([&] { ASSERT_TRUE(session.on_turn(turn, at(15s), node.out)); });
     EXPECT_EQ(node.directory.find(id(3)), nullptr);
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
     EXPECT_FALSE(node.directory.tombstone(id(3), at(15s)));
     EXPECT_FALSE(node.directory.contest(id(3), wire::Sequence{0}, at(15s)));
 }
@@ -224,7 +224,7 @@ TEST(Upkeep, AnObservedMeshReportsItsLoadWhileItIsSmall) {
     for (std::uint32_t n = 10; n < 10 + kSmallMeshMax; ++n)
         node.hear(linked_digest(n, 1, {}), at(70s));
     node.live_until(at(71s));
-    EXPECT_TRUE(pick<BroadcastStatement>(node.live_until(at(99s))).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.live_until(at(99s))).empty());
 }
 
 TEST(Upkeep, TheMultiplierStretchesASuspicion) {
@@ -285,12 +285,12 @@ TEST(Upkeep, WordsOfLoadDoNotGrowWithTheMesh) {
 }
 
 TEST(Upkeep, NodesThatShareAPoolHoldADigestOnce) {
-    StatementPool pool;
+    SignedMessagePool pool;
     Config shared = quiet_config();
-    shared.statements = &pool;
+    shared.signed_messages = &pool;
     {
         Chain a(shared), b(shared);
-        EXPECT_EQ(a.directory.find(id(3))->statement, b.directory.find(id(3))->statement);
+        EXPECT_EQ(a.directory.find(id(3))->signed_message, b.directory.find(id(3))->signed_message);
         Bytes forged = linked_digest(5, 1, {});
         a.hear(forged, at(10s));
         forged[forged.size() - 70] ^= 1U;  // The same signature.

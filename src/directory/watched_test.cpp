@@ -67,8 +67,8 @@ TEST(Witness, HearsOwnAccusationsAndConfirmations) {
     ASSERT_EQ(node.directory.find(id(1)), nullptr) << "it died";
     std::vector<wire::AccusationPhase> phases;
     for (std::size_t i = before; i < ear.heard.size(); ++i) {
-        const auto statement = wire::open_statement(ear.heard[i].envelope);
-        if (const auto* said = std::get_if<wire::Accusation>(&statement->claim)) phases.push_back(said->phase);
+        const auto signed_message = wire::open_signed_message(ear.heard[i].envelope);
+        if (const auto* said = std::get_if<wire::Accusation>(&signed_message->claim)) phases.push_back(said->phase);
     }
     EXPECT_EQ(phases, (std::vector{wire::AccusationPhase::suspected, wire::AccusationPhase::confirmed}));
 }
@@ -79,9 +79,9 @@ TEST(WatchedDirectory, SaysNothingAndDoesNotKnowItself) {
     node.hear(signed_digest(1, 10), at(1s));
     node.hear(signed_digest(2, 10), at(1s));
     node.hear(signed_accusation(1, id(0), 10), at(1s));
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
     node.run_until(at(200s));
-    EXPECT_TRUE(pick<BroadcastStatement>(node.out).empty());
+    EXPECT_TRUE(pick<BroadcastSignedMessage>(node.out).empty());
     EXPECT_EQ(pick<EntryRemoved>(node.out).size(), 2U) << "they went stale, and it was never there";
     EXPECT_EQ(node.directory.next_deadline(), std::nullopt);
 }

@@ -12,7 +12,7 @@ namespace {
 
 // Room that is never jumped over, so that the sequence cannot reach its end.
 constexpr std::uint64_t kSequenceMax = std::numeric_limits<std::uint64_t>::max() - (std::uint64_t{1} << 32U);
-constexpr double kRefreshMin = 0.9;  // Rule 6.
+constexpr double kRefreshMin = 0.9;
 
 bool same_types(const wire::Summary& a, const wire::Summary& b) {
     return std::equal(a.members.begin(), a.members.end(), b.members.begin(), b.members.end(),

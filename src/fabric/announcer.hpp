@@ -35,7 +35,7 @@ public:
     Announcer(const BackboneConfig& config, const base::SecretKey& key, base::Rng& rng);
 
     void set_facts(const OwnFacts& facts, base::TimePoint now);
-    // Somebody on duty said `summary` of this mesh. True if it is what this node would say (rule 1).
+    // Somebody on duty said `summary` of this mesh. True if it is what this node would say.
     bool on_fellow(const wire::Summary& summary, base::TimePoint now);
     void want_introduction(base::TimePoint now);
     // The next sequence will be above `heard`. False when that is impossible.

@@ -190,7 +190,7 @@ TEST(Announcer, OtherCountsAreTheSameWords) {
     EXPECT_TRUE(second.spoken().empty());
 }
 
-// Rule 5: newcomers come all the time, and two fellows greet them.
+// Newcomers come all the time, and two fellows greet them.
 TEST(Announcer, GreetingsAreLimitedForTheMeshNotForEachGateway) {
     Gateway first(1);
     Gateway second(2);
@@ -221,7 +221,7 @@ TEST(Announcer, GreetingsAreLimitedForTheMeshNotForEachGateway) {
     EXPECT_LE(greetings, 3U + 4U + 1U) << "three at once, then one in ten seconds";
 }
 
-// Rule 4: what others may still hold of this node is corrected by itself.
+// What others may still hold of this node is corrected by itself.
 TEST(Announcer, OwnOldWordsAreCorrectedByTheirAuthor) {
     Gateway second(2);
     second.own({1, 2}, at(0s));

@@ -11,7 +11,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "fabric/lru.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 
 namespace grapevine::fabric {
 

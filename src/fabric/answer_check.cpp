@@ -37,24 +37,24 @@ tl::expected<Candidate, Lie> AnswerCheck::candidate(const wire::AgedDigest& aged
                                                     const Authorities& authorities) const {
     const base::Duration age = std::chrono::milliseconds(aged.age_ms);
     if (age > config_.digest_age_max) return lie(Lie::too_old);
-    auto statement = wire::open_statement(aged.envelope, config_.verified);
-    if (!statement) {
-        const bool unsigned_one = statement.error().fault == wire::StatementFault::bad_signature;
-        return lie(unsigned_one ? Lie::bad_signature : Lie::bad_statement);
+    auto signed_message = wire::open_signed_message(aged.envelope, config_.verified);
+    if (!signed_message) {
+        const bool unsigned_one = signed_message.error().fault == wire::SignedMessageFault::bad_signature;
+        return lie(unsigned_one ? Lie::bad_signature : Lie::bad_signed_message);
     }
-    auto* digest = std::get_if<wire::Digest>(&statement->claim);
-    if (digest == nullptr) return lie(Lie::bad_statement);
+    auto* digest = std::get_if<wire::Digest>(&signed_message->claim);
+    if (digest == nullptr) return lie(Lie::bad_signed_message);
     if (digest->mesh != name.mesh) return lie(Lie::other_mesh);
     if (digest->type != name.type) return lie(Lie::other_type);
-    if (!wire::begins_with(statement->signer, name.digits)) return lie(Lie::other_digits);
+    if (!wire::begins_with(signed_message->signer, name.digits)) return lie(Lie::other_digits);
     if (digest->presence != wire::Presence::present) return lie(Lie::left);
-    const bool admitted =
-        authorities.empty() ||
-        std::any_of(authorities.begin(), authorities.end(), [&](const base::EndpointId& authority) {
-            return config_.admits != nullptr && config_.admits->member(*statement, authority) == Admission::admitted;
-        });
+    const bool admitted = authorities.empty() ||
+                          std::any_of(authorities.begin(), authorities.end(), [&](const base::EndpointId& authority) {
+                              return config_.admits != nullptr &&
+                                     config_.admits->member(*signed_message, authority) == Admission::admitted;
+                          });
     if (!admitted) return lie(Lie::not_admitted);
-    return Candidate{statement->signer, std::move(*digest), std::move(statement->envelope), age, {}};
+    return Candidate{signed_message->signer, std::move(*digest), std::move(signed_message->envelope), age, {}};
 }
 
 }  // namespace grapevine::fabric

@@ -11,7 +11,7 @@
 #include <tl/expected.hpp>
 
 #include "base/ids.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 #include "fabric/routes.hpp"
 
 namespace grapevine::fabric {

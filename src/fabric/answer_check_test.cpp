@@ -45,8 +45,8 @@ wire::Resolved half_true() {
 std::vector<Liar> liars() {
     return {
         {"altered digest", Lie::bad_signature, altered()},
-        {"no statement", Lie::bad_statement, {ResolveCode::found, {{0, Bytes(100)}}, {}}},
-        {"an accusation", Lie::bad_statement, accusing()},
+        {"no signed message", Lie::bad_signed_message, {ResolveCode::found, {{0, Bytes(100)}}, {}}},
+        {"an accusation", Lie::bad_signed_message, accusing()},
         {"other mesh", Lie::other_mesh, found("mesh3", "broker", {30})},
         {"other type", Lie::other_type, found("mesh2", "registry", {30})},
         {"goodbye", Lie::left, leaving()},
@@ -62,11 +62,11 @@ TEST(AnswerCheck, ALiarIsCountedAndTheNextIsAsked) {
         Asker node;
         node.routes.meshes["mesh2"] = {Side{addrs({20, 21})}};
         node.ask(1, "mesh2.broker", at(0s));
-        const SendQuestion first = node.only_sent();
+        const SendQuery first = node.only_sent();
         node.answer(first.id, liar.answer, at(1s));
         EXPECT_EQ(pick<Lied>(node.out), (std::vector{Lied{first.to.id, liar.lie}})) << liar.what;
         EXPECT_EQ(node.resolver.counters()[liar.lie], 1U) << liar.what;
-        const SendQuestion second = node.only_sent();
+        const SendQuery second = node.only_sent();
         EXPECT_NE(second.to.id, first.to.id);
         node.answer(second.id, found("mesh2", "broker", {30}), at(1s));
         EXPECT_EQ(ids_of(node.only_outcome()), std::vector{id(30)}) << liar.what;

@@ -9,14 +9,14 @@ namespace grapevine::fabric {
 
 namespace {
 
-Refusal refusal_of(wire::StatementFault fault) {
+Refusal refusal_of(wire::SignedMessageFault fault) {
     switch (fault) {
-        case wire::StatementFault::oversized: return Refusal::oversized;
-        case wire::StatementFault::unknown_version: return Refusal::unknown_version;
-        case wire::StatementFault::unknown_kind: return Refusal::unknown_kind;
-        case wire::StatementFault::bad_signature: return Refusal::bad_signature;
-        case wire::StatementFault::bad_name: return Refusal::bad_name;
-        case wire::StatementFault::malformed: break;
+        case wire::SignedMessageFault::oversized: return Refusal::oversized;
+        case wire::SignedMessageFault::unknown_version: return Refusal::unknown_version;
+        case wire::SignedMessageFault::unknown_kind: return Refusal::unknown_kind;
+        case wire::SignedMessageFault::bad_signature: return Refusal::bad_signature;
+        case wire::SignedMessageFault::bad_name: return Refusal::bad_name;
+        case wire::SignedMessageFault::malformed: break;
     }
     return Refusal::malformed;
 }
@@ -76,7 +76,6 @@ void Backbone::on_neighbor_up(const base::EndpointId& peer, base::TimePoint now,
     emit_due(now, out);
 }
 
-// Rule 6.
 void Backbone::ask_for_greetings(base::TimePoint now) {
     if (!greeted_by_ || *greeted_by_ > now) return;
     greeted_by_.reset();
@@ -99,7 +98,6 @@ void Backbone::on_deadline(base::TimePoint now, Effects& out) {
     emit_due(now, out);
 }
 
-// Rule 8.
 void Backbone::retry_seeds(base::TimePoint now, Effects& out) {
     if (!seeds_at_ || *seeds_at_ > now) return;
     std::vector<wire::EndpointAddr> missing;
@@ -172,7 +170,6 @@ void Backbone::refuse(const base::EndpointId& from, Refusal refusal, Effects& ou
     out.emplace_back(Refused{from, refusal});
 }
 
-// Rule 3.
 void Backbone::remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out) {
     const base::ByteView words = table_.take_reminder(neighbor, now);
     if (!words.empty()) out.emplace_back(Remind{neighbor, {words.begin(), words.end()}});
@@ -207,7 +204,7 @@ std::optional<Refusal> Backbone::judge(const wire::SignedSummary& heard) const {
     return admitted ? std::nullopt : std::optional(Refusal::not_admitted);
 }
 
-// Rule 4. Whose tickets count in the own mesh, its own policy says.
+// Whose tickets count in the own mesh, its own policy says.
 bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
     const wire::Summary& summary = heard.summary;
     if (summary.mesh == config_.mesh)
@@ -224,7 +221,7 @@ bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
 void Backbone::accept_own(const base::EndpointId& from, const wire::Summary& summary, base::TimePoint now,
                           Effects& out) {
     if (!announcer_.jump_above(summary.sequence, now)) return refuse(from, Refusal::implausible, out);
-    // So far that the others know it for another incarnation (rule 6).
+    // So far that the others know it for another incarnation.
     announcer_.jump_above(wire::Sequence{summary.sequence.value + kSummariesMissedMax}, now);
     ++counters_.sequence_jumps;
     emit_due(now, out);

@@ -100,8 +100,8 @@ private:
     std::vector<base::EndpointId> joined_with_;  // The fellows of the last JoinBackbone.
     std::optional<base::TimePoint> seeds_at_;    // When to look after the seeds; absent off duty, or without any.
     base::Duration seeds_wait_{};
-    bool has_met_ = false;                       // Had a neighbour on the topic.
-    std::optional<base::TimePoint> greeted_by_;  // Rule 6.
+    bool has_met_ = false;  // Had a neighbour on the topic.
+    std::optional<base::TimePoint> greeted_by_;
 };
 
 }  // namespace grapevine::fabric

@@ -1,5 +1,5 @@
 // Random summaries and time. The first byte chooses: a backbone with room for all, compared entry by entry with a naive
-// twin; or one on duty with tiny tables, checked for what must hold whatever is said.
+// model; or one on duty with tiny tables, checked for what must hold whatever is said.
 
 #include <algorithm>
 #include <cstddef>
@@ -26,7 +26,7 @@ constexpr base::Duration kStale = 189s;
 constexpr base::Duration kGrave = 20min;
 
 // What the table should hold of each signer, the long way round.
-struct Twin {
+struct ReferenceModel {
     struct Signer {
         bool alive = false;
         bool buried = false;
@@ -111,7 +111,7 @@ private:
             now_ = std::max(now_, *backbone_.next_deadline());
             backbone_.on_deadline(now_, out_);
             GRAPEVINE_ASSERT(!backbone_.next_deadline() || *backbone_.next_deadline() > now_, "time goes on");
-            twin_.pass(now_);
+            model_.pass(now_);
             listen();
         }
         now_ = until;
@@ -136,7 +136,7 @@ private:
         if (damaged) envelope[damage % envelope.size()] ^= static_cast<std::uint8_t>(byte() | 1U);
         backbone_.on_summary(id(99), envelope, now_, out_);
         if (!damaged && summary.fabric == "default")
-            twin_.hear(signer, summary.mesh, summary.sequence.value, gateways, now_);
+            model_.hear(signer, summary.mesh, summary.sequence.value, gateways, now_);
         listen();
     }
 
@@ -184,7 +184,7 @@ private:
 
     void check_twin() {
         std::size_t alive = 0;
-        for (const auto& [n, s] : twin_.signers) {
+        for (const auto& [n, s] : model_.signers) {
             if (!s.alive) continue;
             ++alive;
             const auto mesh = backbone_.table().meshes().find(s.mesh);
@@ -199,7 +199,7 @@ private:
             check_sides(name, mesh);
         }
         GRAPEVINE_ASSERT(held == alive, "and nobody else");
-        const auto buried = std::count_if(twin_.signers.begin(), twin_.signers.end(),
+        const auto buried = std::count_if(model_.signers.begin(), model_.signers.end(),
                                           [](const auto& entry) { return entry.second.buried; });
         GRAPEVINE_ASSERT(backbone_.table().graves() == static_cast<std::size_t>(buried), "the same graves");
     }
@@ -237,7 +237,7 @@ private:
     base::Rng rng_{1};
     testing::FakeAdmits admits_;
     Backbone backbone_;
-    Twin twin_;
+    ReferenceModel model_;
     std::map<std::string, base::TimePoint> used_;
     wire::Sequence said_;
     std::optional<base::TimePoint> said_at_;

@@ -273,7 +273,7 @@ TEST(Backbone, TheAuthorityOfAMeshIsTheFirstThatWasSeen) {
     EXPECT_EQ(gateway.backbone.authorities("mesh2"), Authorities{});
 }
 
-// Rule 4: by a gateway that spoke, and by one that it names.
+// By a gateway that spoke, and by one that it names.
 TEST(Backbone, AMeshChangesItsAuthorityGatewayByGateway) {
     FakeAdmits admits;
     admits.authority_of = {{id(10), id(70)}};
@@ -370,7 +370,6 @@ TEST(Backbone, ARowForEachMesh) {
     EXPECT_EQ(rows[1].age, 10s);
 }
 
-// Rule 8.
 TEST(Backbone, ASeedThatNobodyNamesIsTriedForEver) {
     BackboneConfig c = config();
     c.seeds = addrs({50, 60, 1, 2});

@@ -251,7 +251,7 @@ TEST(Fabric, ALyingFellowIsRefusedToo) {
 }
 
 // Invariant 4, under loss, reordering, crashes and splits.
-TEST(Fabric, EveryQuestionEndsOnceByItsDeadline) {
+TEST(Fabric, EveryQueryEndsOnceByItsDeadline) {
     std::uint64_t asked = 0;
     std::uint64_t found = 0;
     for (std::uint64_t seed = 1; seed <= 220; ++seed) {
@@ -262,7 +262,7 @@ TEST(Fabric, EveryQuestionEndsOnceByItsDeadline) {
                      .seed = seed});
         warm(world);
         base::Rng& rng = world.rng();
-        std::vector<std::uint64_t> questions;
+        std::vector<std::uint64_t> queries;
         for (int step = 0; step < 60; ++step) {
             const auto mesh = static_cast<std::uint32_t>(rng.below(3));
             const std::uint32_t node =
@@ -275,16 +275,16 @@ TEST(Fabric, EveryQuestionEndsOnceByItsDeadline) {
             const auto target = static_cast<std::uint32_t>(rng.below(4));
             std::string name = World::name_of(target) + ".broker";
             if (rng.chance(0.5)) name += "." + id(World::broker(target, 1)).short_hex(6);
-            if (world.alive(node)) questions.push_back(world.ask(node, name, rng.between(50ms, 8s)));
+            if (world.alive(node)) queries.push_back(world.ask(node, name, rng.between(50ms, 8s)));
             world.run_for(rng.between(1ms, 700ms));
         }
         world.run_for(9s);
-        EXPECT_EQ(world.questions_open(), 0U) << "seed " << seed;
+        EXPECT_EQ(world.queries_open(), 0U) << "seed " << seed;
         EXPECT_EQ(world.served_open(), 0U) << "seed " << seed;
         EXPECT_EQ(world.broken_promises(), 0U) << "seed " << seed;
-        for (const std::uint64_t question : questions) {
+        for (const std::uint64_t query : queries) {
             ++asked;
-            if (world.outcome(question) && world.outcome(question)->verdict == LookupStatus::found) ++found;
+            if (world.outcome(query) && world.outcome(query)->verdict == LookupStatus::found) ++found;
         }
     }
     EXPECT_GT(asked, 10'000U);

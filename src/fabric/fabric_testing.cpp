@@ -70,7 +70,7 @@ Admission FakeAdmits::speaker(const EndpointId& signer, std::string_view /*mesh*
     return known != authority_of.end() && known->second == authority ? Admission::admitted : Admission::refused;
 }
 
-Admission FakeAdmits::member(const wire::Statement& digest, const EndpointId& authority) {
+Admission FakeAdmits::member(const wire::SignedMessage& digest, const EndpointId& authority) {
     return speaker(digest.signer, {}, authority, {});
 }
 

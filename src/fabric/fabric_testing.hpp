@@ -14,7 +14,7 @@
 #include "base/rng.hpp"
 #include "base/time.hpp"
 #include "fabric/backbone.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 #include "wire/digest.hpp"
 #include "wire/summary.hpp"
 
@@ -107,7 +107,7 @@ struct FakeAdmits : Admits {
     std::map<EndpointId, EndpointId> authority_of;  // Of each admitted node.
     Admission speaker(const EndpointId& signer, std::string_view mesh, const EndpointId& authority,
                       base::ByteView ticket) override;
-    Admission member(const wire::Statement& digest, const EndpointId& authority) override;
+    Admission member(const wire::SignedMessage& digest, const EndpointId& authority) override;
 };
 
 }  // namespace grapevine::fabric::testing

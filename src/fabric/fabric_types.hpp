@@ -42,7 +42,7 @@ public:
 };
 
 // Who may speak for a closed mesh, and who is in it. The answers may change with time; they are asked for each
-// statement.
+// signed message.
 enum class Admission : std::uint8_t { admitted, refused };
 class Admits {
 public:
@@ -51,7 +51,7 @@ public:
     virtual Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
                               base::ByteView ticket) = 0;
     // Whether the author of a digest is a member of the digest's mesh, which `authority` closes.
-    virtual Admission member(const wire::Statement& digest, const base::EndpointId& authority) = 0;
+    virtual Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) = 0;
 };
 
 // "This mesh is closed, by this authority, whatever anybody says."
@@ -74,7 +74,7 @@ struct BackboneConfig {
     double refreshes = 3.15;  // Of them fit into the staleness window: three, and time for the last to arrive.
     base::Duration change_interval = std::chrono::seconds(2);  // Least time between two summaries of this node.
     // A change of nothing but counts waits for the refresh, or this long if a type's members more than halved or grew
-    // by half: our own choices. announcer.hpp, rule 3, has the reason.
+    // by half: our own choices. announcer.hpp has the reason.
     base::Duration count_interval = std::chrono::seconds(10);
     double count_change = 0.5;
     // How long a gateway waits for each that comes before it in the order of duty; some round trips of gossip.
@@ -119,7 +119,7 @@ struct OwnFacts {
     friend bool operator==(const OwnFacts&, const OwnFacts&) = default;
 };
 
-// Why a summary was refused. The first six mirror wire::StatementFault.
+// Why a summary was refused. The first six mirror wire::SignedMessageFault.
 enum class Refusal : std::uint8_t {
     malformed,
     oversized,
@@ -154,7 +154,7 @@ struct Broadcast {
     base::TraceContext context{};  // As Contexts gave it.
     friend bool operator==(const Broadcast&, const Broadcast&) = default;
 };
-// Send these bytes to that neighbour on the topic, and no further: rule 3 of backbone.hpp.
+// Send these bytes to that neighbour on the topic, and no further.
 struct Remind {
     base::EndpointId neighbor;
     base::Bytes envelope;

@@ -1,6 +1,6 @@
 #pragma once
 
-// A question on its way: who waits for it, which gateways were asked, and what they said. Plain data and pure
+// A query on its way: who waits for it, which gateways were asked, and what they said. Plain data and pure
 // functions; resolver.hpp has the rules.
 
 #include <cstdint>
@@ -12,12 +12,12 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 
 namespace grapevine::fabric {
 
 struct LocalAsker {
-    QuestionId question;
+    QueryId query;
     bool wants_new = false;  // What was known before is no answer.
 };
 struct PeerAsker {
@@ -49,7 +49,7 @@ struct Walk {
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 };
 
-// A name with less hops is another question, so that no two gateways can wait for each other.
+// A name with less hops is another query, so that no two gateways can wait for each other.
 struct FlightKey {
     std::string name;
     std::uint8_t hops = 0;

@@ -152,7 +152,7 @@ Speaker& MeshTable::speaker(Mesh& mesh, const base::EndpointId& signer, const wi
     return speaker;
 }
 
-// Rule 4. Whoever is vouched for stays so; if nobody is left, the one known longest is.
+// Whoever is vouched for stays so; if nobody is left, the one known longest is.
 void MeshTable::vouch(Mesh& mesh) {
     const auto is_vouched = [](const auto& entry) { return entry.second.vouched; };
     if (std::none_of(mesh.speakers.begin(), mesh.speakers.end(), is_vouched)) {
@@ -176,7 +176,6 @@ void MeshTable::vouch(Mesh& mesh) {
     }
 }
 
-// Rule 5.
 void MeshTable::supersede(Mesh& mesh, const base::EndpointId& signer, base::TimePoint now) {
     const wire::Summary& summary = mesh.speakers.at(signer).summary;
     std::vector<base::EndpointId> superseded;
@@ -230,7 +229,6 @@ bool MeshTable::is_in_use(const Mesh& mesh, base::TimePoint now) const {
     return mesh.used && now - *mesh.used < config_.used_for;
 }
 
-// Rule 6.
 std::optional<std::string> MeshTable::displaceable(std::string_view newcomer, base::TimePoint now) const {
     const bool any_age = is_protected(newcomer);
     for (auto at = by_age_.rbegin(); at != by_age_.rend(); ++at) {
@@ -240,7 +238,6 @@ std::optional<std::string> MeshTable::displaceable(std::string_view newcomer, ba
     return std::nullopt;
 }
 
-// Rule 4.
 std::optional<base::EndpointId> MeshTable::displaceable_speaker(const Mesh& mesh,
                                                                 const base::EndpointId& newcomer) const {
     const bool vouched = std::any_of(mesh.speakers.begin(), mesh.speakers.end(), [&](const auto& speaker) {

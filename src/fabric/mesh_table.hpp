@@ -77,9 +77,9 @@ public:
     // What is wrong with a summary that can be told before its signature is checked.
     [[nodiscard]] std::optional<Refusal> screen(const base::EndpointId& signer, std::string_view mesh,
                                                 wire::Sequence sequence, base::TimePoint now) const;
-    // Rule 3; each once.
+    // Each once.
     [[nodiscard]] Authorities authorities_of(std::string_view mesh) const;
-    // Whether it is vouched for as a speaker of this mesh, or named by one that is (rule 4).
+    // Whether it is vouched for as a speaker of this mesh, or named by one that is.
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
     // The summary was screened and is admitted.
     Placed put(const wire::SignedSummary& heard, base::TimePoint now);

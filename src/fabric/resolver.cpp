@@ -48,10 +48,10 @@ Resolver::Resolver(ResolverConfig config, const base::EndpointId& self, Members&
       doubted_(config_.doubted_max),
       askers_(config_.askers_max) {}
 
-void Resolver::ask(QuestionId question, std::string_view name, base::TimePoint deadline, base::TimePoint now,
+void Resolver::ask(QueryId query, std::string_view name, base::TimePoint deadline, base::TimePoint now,
                    ResolverEffects& out) {
     ++counters_.asked;
-    Waiter waiter{LocalAsker{question}, deadline};
+    Waiter waiter{LocalAsker{query}, deadline};
     const auto parts = wire::split_name(name);
     if (!parts) {
         ++counters_.bad_names;
@@ -69,18 +69,18 @@ void Resolver::ask(QuestionId question, std::string_view name, base::TimePoint d
     join(waiter, name, *parts, now, out);
 }
 
-bool Resolver::ask_again(QuestionId question, const base::EndpointId& id, base::TimePoint deadline, base::TimePoint now,
+bool Resolver::ask_again(QueryId query, const base::EndpointId& id, base::TimePoint deadline, base::TimePoint now,
                          ResolverEffects& out) {
     const auto name = cache_.member(id, now);
     const auto parts = name ? wire::split_name(*name) : std::nullopt;
     if (!parts || deadline <= now) return false;
     ++counters_.asked;
-    join(Waiter{LocalAsker{question, true}, deadline}, *name, *parts, now, out);
+    join(Waiter{LocalAsker{query, true}, deadline}, *name, *parts, now, out);
     return true;
 }
 
-void Resolver::on_question(const base::EndpointId& peer, AskRef ref, std::string_view name, std::uint8_t hops,
-                           base::TimePoint now, ResolverEffects& out) {
+void Resolver::on_query(const base::EndpointId& peer, AskRef ref, std::string_view name, std::uint8_t hops,
+                        base::TimePoint now, ResolverEffects& out) {
     ++counters_.served;
     Waiter waiter{PeerAsker{peer, ref}, now + config_.serving_deadline};
     if (too_often(peer, now)) {
@@ -136,7 +136,7 @@ void Resolver::tell(const Waiter& waiter, const Outcome& outcome, ResolverEffect
     std::visit(base::Overloaded{
                    [&](const LocalAsker& local) {
                        ++counters_.outcomes[static_cast<std::size_t>(outcome.verdict)];
-                       out.emplace_back(Done{local.question, outcome});
+                       out.emplace_back(Done{local.query, outcome});
                    },
                    [&](const PeerAsker& peer) { out.emplace_back(Answer{peer.peer, peer.ref, resolved_of(outcome)}); },
                    [](const Renewal&) {}},
@@ -170,11 +170,11 @@ void Resolver::drop_waiters(Matches matches, base::TimePoint now, ResolverEffect
         step(key, now, out);
 }
 
-void Resolver::cancel(QuestionId question, base::TimePoint now, ResolverEffects& out) {
+void Resolver::cancel(QueryId query, base::TimePoint now, ResolverEffects& out) {
     drop_waiters(
         [&](const auto& who) {
             const auto* local = std::get_if<LocalAsker>(&who);
-            return local != nullptr && local->question == question;
+            return local != nullptr && local->query == query;
         },
         now, out);
 }

@@ -1,15 +1,15 @@
 #pragma once
 
-// Where is "mesh.type" or "mesh.type.digits"? Questions of this node and of peers, answered from the own directory, the
+// Where is "mesh.type" or "mesh.type.digits"? Queries of this node and of peers, answered from the own directory, the
 // cache, or by gateways that are asked.
 //
 // Rules, with their reasons:
 //  1. A name of the own mesh is answered by the own directory, at once, whoever asks. An id alone is not resolved here.
 //  2. Another mesh's name is answered from the cache, else by the target's gateways if this node is on duty and knows
 //     them, else by a fellow: a gateway on duty of the own mesh.
-//  3. A fellow is asked with two hops, a gateway of the target mesh with one. A question with one hop is answered from
-//     the directory and never passed on; one with two hops is passed on to the target mesh alone. So a question passes
-//     two gateways at most, and loops are impossible. A question of a peer never waits for one of ours that a fellow
+//  3. A fellow is asked with two hops, a gateway of the target mesh with one. A query with one hop is answered from
+//     the directory and never passed on; one with two hops is passed on to the target mesh alone. So a query passes
+//     two gateways at most, and loops are impossible. A query of a peer never waits for one of ours that a fellow
 //     was asked, since two fellows would wait for each other.
 //  4. Peers are served names of other meshes on duty only; off duty a gateway does not hear of them.
 //  5. Of each side of the target mesh (sides_max at once: both halves of a split mesh) at most tries_per_side gateways
@@ -18,7 +18,7 @@
 //  6. What one side found is the answer when the other has ended, too, or after `gathering`: a half of a mesh that
 //     does not answer delays nobody.
 //  7. An answer counts if it can be true (answer_check.hpp). Who gave another is counted by cause and named.
-//  8. One question in flight is asked once, however many ask. Each that waits has exactly one outcome, by its own
+//  8. One query in flight is asked once, however many ask. Each that waits has exactly one outcome, by its own
 //     deadline at the latest; after the deadline what is known by then, else `deadline`.
 //  9. Answers are kept (answer_cache.hpp) and shown with their age. Peers keep them as well, so that one who asks again
 //     has found nobody there, or somebody who moved: they get kept answers only for `shared`, which is for those who
@@ -44,7 +44,7 @@
 #include "fabric/answer_check.hpp"
 #include "fabric/flight.hpp"
 #include "fabric/lru.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 #include "fabric/routes.hpp"
 
 namespace grapevine::fabric {
@@ -56,24 +56,23 @@ public:
     Resolver& operator=(const Resolver&) = delete;
 
     // Ends with exactly one Done, at once or by `deadline`.
-    void ask(QuestionId question, std::string_view name, base::TimePoint deadline, base::TimePoint now,
-             ResolverEffects& out);
+    void ask(QueryId query, std::string_view name, base::TimePoint deadline, base::TimePoint now, ResolverEffects& out);
     // Nobody answers where a kept answer says that this node is: gateways are asked where it is now. Ends as ask()
     // does. False: no kept answer names it, and nothing follows.
-    bool ask_again(QuestionId question, const base::EndpointId& id, base::TimePoint deadline, base::TimePoint now,
+    bool ask_again(QueryId query, const base::EndpointId& id, base::TimePoint deadline, base::TimePoint now,
                    ResolverEffects& out);
     // Nobody waits for it any more; no Done follows.
-    void cancel(QuestionId question, base::TimePoint now, ResolverEffects& out);
+    void cancel(QueryId query, base::TimePoint now, ResolverEffects& out);
 
-    // The node leaves: each question ends now, with what is known of it.
+    // The node leaves: each query ends now, with what is known of it.
     void end_all(base::TimePoint now, ResolverEffects& out);
 
     // A peer asks. Ends with exactly one Answer, unless the asker goes.
-    void on_question(const base::EndpointId& peer, AskRef ref, std::string_view name, std::uint8_t hops,
-                     base::TimePoint now, ResolverEffects& out);
+    void on_query(const base::EndpointId& peer, AskRef ref, std::string_view name, std::uint8_t hops,
+                  base::TimePoint now, ResolverEffects& out);
     void on_asker_gone(const base::EndpointId& peer, AskRef ref, base::TimePoint now, ResolverEffects& out);
 
-    // The fate of a SendQuestion.
+    // The fate of a SendQuery.
     void on_answer(TryId id, const wire::Resolved& resolved, base::TimePoint now, ResolverEffects& out);
     // The gateway does not admit this node; on_failed() follows for what it was asked.
     void on_refused(const base::EndpointId& gateway);
@@ -99,7 +98,6 @@ private:
     void answer_locally(const Waiter& waiter, const wire::NameParts& name, base::TimePoint now, ResolverEffects& out);
     void tell(const Waiter& waiter, const Outcome& outcome, ResolverEffects& out);
     void tell(const Waiter& waiter, LookupStatus verdict, std::string text, ResolverEffects& out);
-    // Rule 10.
     void tell_best(const Waiter& waiter, const std::string& name, const Outcome& outcome, base::TimePoint now,
                    ResolverEffects& out);
     [[nodiscard]] bool too_often(const base::EndpointId& peer, base::TimePoint now);

@@ -1,4 +1,4 @@
-// Questions in flight: whom to ask next, and when it is over.
+// Queries in flight: whom to ask next, and when it is over.
 
 #include <algorithm>
 #include <utility>
@@ -62,7 +62,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
         if (found == flights_.end()) {
             if (flights_.size() >= config_.flights_max) {
                 ++counters_.busy_flights;
-                return tell(waiter, LookupStatus::busy, "too many questions are in flight", out);
+                return tell(waiter, LookupStatus::busy, "too many queries are in flight", out);
             }
             found = flights_.try_emplace(key).first;
             found->second.began = now;
@@ -126,7 +126,7 @@ void Resolver::ask_next(const FlightKey& key, Flight& flight, Walk& walk, base::
     tries_.emplace(id, key);
     flight.begin_step(gateway.id, key.hops, now);
     ++counters_.sent;
-    out.emplace_back(SendQuestion{id, std::move(gateway), key.name, key.hops});
+    out.emplace_back(SendQuery{id, std::move(gateway), key.name, key.hops});
 }
 
 void Resolver::end_overdue(Flight& flight, Walk& walk, base::TimePoint now, ResolverEffects& out) {
@@ -136,7 +136,7 @@ void Resolver::end_overdue(Flight& flight, Walk& walk, base::TimePoint now, Reso
         flight.end_step(one.gateway, StepEnd::overdue, LookupStatus::deadline, now);
         doubt(one.gateway, config_.doubt_of_silent, now);
         tries_.erase(one.id);
-        out.emplace_back(DropQuestion{one.id});
+        out.emplace_back(DropQuery{one.id});
         return true;
     });
 }
@@ -246,7 +246,7 @@ void Resolver::expire_waiters(const FlightKey& key, Flight& flight, base::TimePo
 void Resolver::drop_open(Walk& walk, ResolverEffects& out) {
     for (const Try& one : walk.open) {
         tries_.erase(one.id);
-        out.emplace_back(DropQuestion{one.id});
+        out.emplace_back(DropQuery{one.id});
     }
     walk.open.clear();
 }

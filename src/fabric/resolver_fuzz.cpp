@@ -1,4 +1,4 @@
-// Random questions, answers, failures and time. A naive twin keeps what is open: every question has one outcome by its
+// Random queries, answers, failures and time. A reference model keeps what is open: every query has one outcome by its
 // deadline, every peer one answer, and every gateway that was asked is told of or dropped once.
 
 #include <cstddef>
@@ -68,7 +68,7 @@ public:
         for (std::size_t step = 0; step < kStepsMax && at_ < size_; ++step)
             turn(byte() % 12);
         advance(1min);
-        GRAPEVINE_ASSERT(questions_.empty() && served_.empty() && tries_.empty(), "everything ends");
+        GRAPEVINE_ASSERT(queries_.empty() && served_.empty() && tries_.empty(), "everything ends");
         GRAPEVINE_ASSERT(node_.resolver.in_flight() == 0 && !node_.resolver.next_deadline(), "and leaves nothing");
     }
 
@@ -103,10 +103,10 @@ private:
     }
 
     void ask() {
-        const std::uint64_t question = ++last_;
+        const std::uint64_t query = ++last_;
         const base::Duration time = 41ms * byte();
-        questions_[question] = now_ + time;
-        node_.ask(question, name(), now_, time);
+        queries_[query] = now_ + time;
+        node_.ask(query, name(), now_, time);
         listen();
     }
     void serve() {
@@ -137,11 +137,11 @@ private:
         return id;
     }
     void cancel() {
-        if (questions_.empty()) return;
-        const std::uint64_t question = questions_.begin()->first;
-        questions_.erase(question);
+        if (queries_.empty()) return;
+        const std::uint64_t query = queries_.begin()->first;
+        queries_.erase(query);
         node_.out.clear();
-        node_.resolver.cancel(QuestionId{question}, now_, node_.out);
+        node_.resolver.cancel(QueryId{query}, now_, node_.out);
         listen();
     }
     void asker_goes() {
@@ -179,29 +179,29 @@ private:
 
     void listen() {
         for (const ResolverEffect& effect : std::exchange(node_.out, {})) {
-            std::visit(base::Overloaded{[&](const SendQuestion& sent) {
+            std::visit(base::Overloaded{[&](const SendQuery& sent) {
                                             GRAPEVINE_ASSERT(sent.hops == 1 || sent.hops == 2, "hops are bounded");
                                             GRAPEVINE_ASSERT(sent.to.id != id(1), "nobody asks itself");
                                             GRAPEVINE_ASSERT(tries_.insert(sent.id).second, "each try is its own");
                                         },
-                                        [&](const DropQuestion& drop) {
+                                        [&](const DropQuery& drop) {
                                             GRAPEVINE_ASSERT(tries_.erase(drop.id) == 1, "what is dropped was open");
                                         },
                                         [&](const Answer& answer) { check(answer); },
                                         [&](const Done& done) { check(done); }, [](const Lied&) {}},
                        effect);
         }
-        for (const auto& [question, deadline] : questions_)
-            GRAPEVINE_ASSERT(deadline > now_, "a question ends by its deadline");
+        for (const auto& [query, deadline] : queries_)
+            GRAPEVINE_ASSERT(deadline > now_, "a query ends by its deadline");
         GRAPEVINE_ASSERT(node_.resolver.in_flight() <= kFlightsMax, "flights are bounded");
         std::erase_if(renewals_, [&](base::TimePoint until) { return until <= now_; });
-        GRAPEVINE_ASSERT(node_.resolver.in_flight() <= questions_.size() + served_.size() + renewals_.size(),
+        GRAPEVINE_ASSERT(node_.resolver.in_flight() <= queries_.size() + served_.size() + renewals_.size(),
                          "somebody waits for each, unless it renews an answer");
         GRAPEVINE_ASSERT(node_.resolver.cache(now_).size() <= 3 * wire::kResolvedDigestsMax, "the cache is bounded");
     }
 
     void check(const Done& done) {
-        GRAPEVINE_ASSERT(questions_.erase(done.question.value) == 1, "one outcome for each question");
+        GRAPEVINE_ASSERT(queries_.erase(done.query.value) == 1, "one outcome for each query");
         const Outcome& outcome = done.outcome;
         if (outcome.origin == Origin::cache) renewals_.push_back(now_ + config().serving_deadline);
         const bool has_nodes = !outcome.candidates.empty();
@@ -228,7 +228,7 @@ private:
     base::TimePoint now_{1h};
     testing::Asker node_;
     std::uint64_t last_ = 0;
-    std::map<std::uint64_t, base::TimePoint> questions_;  // By id, with their deadlines.
+    std::map<std::uint64_t, base::TimePoint> queries_;  // By id, with their deadlines.
     std::set<std::pair<std::uint32_t, std::uint64_t>> served_;
     std::vector<base::TimePoint> renewals_;  // An answer from the cache may be asked for anew, until then.
     std::set<TryId> tries_;

@@ -1,4 +1,4 @@
-// Questions of peers, which a gateway answers.
+// Queries of peers, which a gateway answers.
 
 #include "fabric/resolver.hpp"
 
@@ -36,7 +36,7 @@ TEST(Resolver, PeersAreServed) {
     EXPECT_EQ(pick<Answer>(node.out)[0].resolved.code, ResolveCode::found) << "its own mesh it knows";
 }
 
-TEST(Resolver, AServedQuestionNeverWaitsForAFellow) {
+TEST(Resolver, AServedQueryNeverWaitsForAFellow) {
     OnDuty node;
     node.routes.own = addrs({2});
     node.ask(1, "mesh3.broker", at(0s));
@@ -67,11 +67,11 @@ TEST(Resolver, PeersGetNoDigestThatTheyWouldTakeForALie) {
 
 TEST(Resolver, WhoDoesNotAnswerWhereItWasIsAskedForPastTheCache) {
     OnDuty node;
-    EXPECT_FALSE(node.resolver.ask_again(QuestionId{1}, id(30), at(5s), at(0s), node.out)) << "nobody named it";
+    EXPECT_FALSE(node.resolver.ask_again(QueryId{1}, id(30), at(5s), at(0s), node.out)) << "nobody named it";
     node.ask(2, "mesh2.broker", at(0s));
     node.answer(node.only_sent().id, found("mesh2", "broker", {30}), at(0s));
     node.out.clear();
-    EXPECT_TRUE(node.resolver.ask_again(QuestionId{3}, id(30), at(6s), at(1s), node.out));
+    EXPECT_TRUE(node.resolver.ask_again(QueryId{3}, id(30), at(6s), at(1s), node.out));
     EXPECT_EQ(node.only_sent().name, "mesh2.broker." + id(30).short_hex(wire::kNameDigits));
     node.answer(node.only_sent().id, found("mesh2", "broker", {30}, 11), at(1s));
     EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found);
@@ -98,7 +98,7 @@ TEST(Resolver, AnAskerThatGoesIsNotAnswered) {
     node.resolver.on_asker_gone(id(9), AskRef{2}, at(1s), node.out);
     EXPECT_EQ(node.resolver.in_flight(), 1U);
     node.resolver.on_asker_gone(id(9), AskRef{1}, at(1s), node.out);
-    EXPECT_EQ(node.out, (ResolverEffects{DropQuestion{asked}}));
+    EXPECT_EQ(node.out, (ResolverEffects{DropQuery{asked}}));
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ TEST(StaleAnswers, GatewaysThatAllRestartAtOnceLoseNobody) {
 
     node.routes.own = addrs({2});
     node.ask(3, "mesh2.broker", at(101s));
-    EXPECT_TRUE(node.sent().empty()) << "one question in two seconds is enough";
+    EXPECT_TRUE(node.sent().empty()) << "one query in two seconds is enough";
     node.ask(4, "mesh2.broker", at(102s));
     node.answer(node.only_sent().id, nothing(ResolveCode::unknown_mesh), at(102s));
     EXPECT_EQ(node.only_outcome().verdict, LookupStatus::found) << "it is new on duty and has heard nobody yet";
@@ -97,7 +97,7 @@ TEST(StaleAnswers, WhoSeeksANewAddressIsNotToldTheOldOne) {
     Knowing node;
     node.routes.own.clear();
     node.out.clear();
-    ASSERT_TRUE(node.resolver.ask_again(QuestionId{2}, id(30), at(9s), at(1s), node.out));
+    ASSERT_TRUE(node.resolver.ask_again(QueryId{2}, id(30), at(9s), at(1s), node.out));
     EXPECT_NE(node.only_outcome().verdict, LookupStatus::found);
 }
 

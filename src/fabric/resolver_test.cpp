@@ -1,4 +1,4 @@
-// Whom a question is sent to, and how it ends.
+// Whom a query is sent to, and how it ends.
 
 #include "fabric/resolver.hpp"
 
@@ -20,7 +20,7 @@ TEST(Resolver, ItsOwnMeshIsAnsweredAtOnce) {
     OnDuty node;
     node.ask(7, "mesh1.broker", at(0s));
     ASSERT_EQ(node.done().size(), 1U);
-    EXPECT_EQ(node.done()[0].question, QuestionId{7});
+    EXPECT_EQ(node.done()[0].query, QueryId{7});
     const Outcome outcome = node.only_outcome();
     EXPECT_EQ(outcome.verdict, LookupStatus::found);
     EXPECT_EQ(outcome.origin, Origin::own_mesh);
@@ -46,7 +46,7 @@ TEST(Resolver, WhatIsNoNameIsNobody) {
 TEST(Resolver, AGatewayAsksAGatewayOfTheTarget) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s));
-    const SendQuestion asked = node.only_sent();
+    const SendQuery asked = node.only_sent();
     EXPECT_EQ(asked.name, "mesh2.broker");
     EXPECT_EQ(asked.hops, 1);
     EXPECT_EQ(node.routes.used, std::vector<std::string>{"mesh2"});
@@ -98,9 +98,9 @@ TEST(Resolver, OnDutyFellowsAreAskedForAnUnknownMesh) {
 TEST(Resolver, TheNextIsAskedWhenOneFails) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s));
-    const SendQuestion first = node.only_sent();
+    const SendQuery first = node.only_sent();
     node.fail(first.id, at(100ms));
-    const SendQuestion second = node.only_sent();
+    const SendQuery second = node.only_sent();
     EXPECT_NE(second.to.id, first.to.id);
     node.fail(second.id, at(200ms));
     EXPECT_TRUE(node.sent().empty()) << "two are asked";
@@ -111,14 +111,14 @@ TEST(Resolver, TheNextIsAskedWhenOneFails) {
 TEST(Resolver, TheNextIsAskedWhenOneIsSilentAndEitherMayAnswer) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s));
-    const SendQuestion first = node.only_sent();
+    const SendQuery first = node.only_sent();
     node.run_until(at(1499ms));
     EXPECT_TRUE(node.out.empty());
     node.run_until(at(1500ms));
-    const SendQuestion second = node.only_sent();
+    const SendQuery second = node.only_sent();
     node.answer(first.id, found("mesh2", "broker", {30}), at(1600ms));
     EXPECT_EQ(node.only_outcome().candidates[0].via, first.to.id);
-    EXPECT_EQ(pick<DropQuestion>(node.out), std::vector{DropQuestion{second.id}});
+    EXPECT_EQ(pick<DropQuery>(node.out), std::vector{DropQuery{second.id}});
     node.answer(second.id, found("mesh2", "broker", {31}), at(1700ms));
     EXPECT_TRUE(node.out.empty());
     EXPECT_EQ(node.resolver.counters().late, 1U);
@@ -138,10 +138,10 @@ TEST(Resolver, SilenceEndsUnreachable) {
 TEST(Resolver, TheDeadlineIsTheEnd) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s), 700ms);
-    const SendQuestion asked = node.only_sent();
+    const SendQuery asked = node.only_sent();
     node.run_until(at(700ms));
     EXPECT_EQ(node.only_outcome().verdict, LookupStatus::deadline);
-    EXPECT_EQ(pick<DropQuestion>(node.out), std::vector{DropQuestion{asked.id}});
+    EXPECT_EQ(pick<DropQuery>(node.out), std::vector{DropQuery{asked.id}});
     node.ask(2, "mesh2.broker", at(1s), 0s);
     EXPECT_EQ(node.only_outcome().verdict, LookupStatus::deadline);
     EXPECT_TRUE(node.sent().empty());
@@ -172,7 +172,7 @@ TEST(Resolver, TheVerdictThatTellsMostIsTaken) {
 TEST(Resolver, AnswersAreKeptForAWhile) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s));
-    const SendQuestion asked = node.only_sent();
+    const SendQuery asked = node.only_sent();
     node.answer(asked.id, found("mesh2", "broker", {30}), at(0s));
     node.ask(2, "mesh2.broker", at(29s));
     const Outcome cached = node.only_outcome();
@@ -215,7 +215,7 @@ TEST(Resolver, ANodeThatWasNotReachedIsAskedForAnew) {
     EXPECT_EQ(node.sent().size(), 1U);
 }
 
-TEST(Resolver, TheSameQuestionInFlightIsAskedOnce) {
+TEST(Resolver, TheSameQueryInFlightIsAskedOnce) {
     OnDuty node;
     node.ask(1, "mesh2.broker", at(0s));
     const TryId asked = node.only_sent().id;
@@ -224,14 +224,14 @@ TEST(Resolver, TheSameQuestionInFlightIsAskedOnce) {
     node.serve(9, 4, "mesh2.broker", 2, at(20ms));
     EXPECT_TRUE(node.out.empty());
     node.ask(3, "mesh2.registry", at(30ms));
-    EXPECT_EQ(node.sent().size(), 1U) << "another question";
+    EXPECT_EQ(node.sent().size(), 1U) << "another query";
     node.run_until(at(60ms));
     Outcome late{LookupStatus::deadline, {}, "no answer in time", Origin::asked, {}};
     late.steps = {{id(20), 1, 0ms, 60ms, StepEnd::passed_over, LookupStatus::deadline}};
-    EXPECT_EQ(node.out, (ResolverEffects{Done{QuestionId{2}, late}}));
+    EXPECT_EQ(node.out, (ResolverEffects{Done{QueryId{2}, late}}));
     node.answer(asked, found("mesh2", "broker", {30}), at(100ms));
     ASSERT_EQ(node.out.size(), 2U);
-    EXPECT_EQ(node.done()[0].question, QuestionId{1});
+    EXPECT_EQ(node.done()[0].query, QueryId{1});
     EXPECT_EQ(pick<Answer>(node.out), (std::vector{Answer{id(9), AskRef{4}, found("mesh2", "broker", {30})}}));
     EXPECT_EQ(node.resolver.counters().joined, 2U);
 }
@@ -261,10 +261,10 @@ TEST(Resolver, WhoCancelsHearsNothing) {
     const TryId asked = node.only_sent().id;
     node.ask(2, "mesh2.broker", at(0s));
     node.out.clear();
-    node.resolver.cancel(QuestionId{1}, at(1s), node.out);
+    node.resolver.cancel(QueryId{1}, at(1s), node.out);
     EXPECT_TRUE(node.out.empty()) << "another waits still";
-    node.resolver.cancel(QuestionId{2}, at(1s), node.out);
-    EXPECT_EQ(node.out, (ResolverEffects{DropQuestion{asked}}));
+    node.resolver.cancel(QueryId{2}, at(1s), node.out);
+    EXPECT_EQ(node.out, (ResolverEffects{DropQuery{asked}}));
     EXPECT_EQ(node.resolver.in_flight(), 0U);
     EXPECT_FALSE(node.resolver.next_deadline());
 }

@@ -40,7 +40,7 @@ void Asker::run_until(TimePoint until) {
     }
 }
 
-SendQuestion Asker::only_sent() const {
+SendQuery Asker::only_sent() const {
     const auto all = sent();
     GRAPEVINE_ASSERT(all.size() == 1, "one gateway is asked");
     return all.front();
@@ -48,7 +48,7 @@ SendQuestion Asker::only_sent() const {
 
 Outcome Asker::only_outcome() const {
     const auto all = done();
-    GRAPEVINE_ASSERT(all.size() == 1, "one question ends");
+    GRAPEVINE_ASSERT(all.size() == 1, "one query ends");
     return all.front().outcome;
 }
 

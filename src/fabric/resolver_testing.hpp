@@ -47,13 +47,13 @@ struct Asker {
     explicit Asker(ResolverConfig c = resolver_config(), std::uint64_t seed = 1)
         : rng(seed), resolver(std::move(c), id(1), members, routes, rng) {}
 
-    void ask(std::uint64_t question, const std::string& name, TimePoint now, base::Duration time = 10s) {
+    void ask(std::uint64_t query, const std::string& name, TimePoint now, base::Duration time = 10s) {
         out.clear();
-        resolver.ask(QuestionId{question}, name, now + time, now, out);
+        resolver.ask(QueryId{query}, name, now + time, now, out);
     }
     void serve(std::uint32_t peer, std::uint64_t ref, const std::string& name, std::uint8_t hops, TimePoint now) {
         out.clear();
-        resolver.on_question(id(peer), AskRef{ref}, name, hops, now, out);
+        resolver.on_query(id(peer), AskRef{ref}, name, hops, now, out);
     }
     void answer(TryId to, const wire::Resolved& resolved, TimePoint now) {
         out.clear();
@@ -65,10 +65,10 @@ struct Asker {
     }
     void run_until(TimePoint until);
 
-    [[nodiscard]] std::vector<SendQuestion> sent() const { return pick<SendQuestion>(out); }
+    [[nodiscard]] std::vector<SendQuery> sent() const { return pick<SendQuery>(out); }
     [[nodiscard]] std::vector<Done> done() const { return pick<Done>(out); }
     // The only one asked by the last input.
-    [[nodiscard]] SendQuestion only_sent() const;
+    [[nodiscard]] SendQuery only_sent() const;
     // The only outcome of the last input.
     [[nodiscard]] Outcome only_outcome() const;
 

@@ -217,21 +217,21 @@ void World::join(Node& node) {
     }
 }
 
-void World::handle(Node& node, const SendQuestion& question) {
-    const std::uint32_t to = number_of_.at(question.to.id);
+void World::handle(Node& node, const SendQuery& query) {
+    const std::uint32_t to = number_of_.at(query.to.id);
     const bool arrives = nodes_.at(to)->alive && !lost();
     if (!arrives) {
         if (rng_.chance(0.5)) return;  // Silence.
         return later_at(node.number, 300ms,
-                        [this, id = question.id](Node& asker) { asker.resolver->on_failed(id, now_, asker.answers); });
+                        [this, id = query.id](Node& asker) { asker.resolver->on_failed(id, now_, asker.answers); });
     }
     const std::uint64_t ref = served_.size();
-    served_[ref] = {node.number, node.life, question.id, to, nodes_.at(to)->life};
-    ref_of_[{node.number, question.id}] = ref;
-    later_at(to, some_delay(), [this, ref, question, peer = id(node.number)](Node& server) {
-        if (served_.at(ref).dropped) return;  // Its stream ended before the question came.
+    served_[ref] = {node.number, node.life, query.id, to, nodes_.at(to)->life};
+    ref_of_[{node.number, query.id}] = ref;
+    later_at(to, some_delay(), [this, ref, query, peer = id(node.number)](Node& server) {
+        if (served_.at(ref).dropped) return;  // Its stream ended before the query came.
         served_.at(ref).heard = true;
-        server.resolver->on_question(peer, AskRef{ref}, question.name, question.hops, now_, server.answers);
+        server.resolver->on_query(peer, AskRef{ref}, query.name, query.hops, now_, server.answers);
     });
 }
 
@@ -247,7 +247,7 @@ void World::handle(Node& node, const Answer& answer) {
              [this, id = served.id, resolved](Node& n) { n.resolver->on_answer(id, resolved, now_, n.answers); });
 }
 
-void World::handle(Node& node, const DropQuestion& drop) {
+void World::handle(Node& node, const DropQuery& drop) {
     const auto ref = ref_of_.find({node.number, drop.id});
     if (ref == ref_of_.end() || lost()) return;
     later_at(served_.at(ref->second).server, some_delay(), [this, ref = ref->second, peer = id(node.number)](Node& n) {
@@ -257,34 +257,34 @@ void World::handle(Node& node, const DropQuestion& drop) {
 }
 
 void World::handle(Node& node, const Done& done) {
-    Question& question = questions_.at(done.question.value);
-    if (question.outcome || question.node != node.number || now_ > question.deadline) ++broken_;
-    question.outcome = done.outcome;
+    Query& query = queries_.at(done.query.value);
+    if (query.outcome || query.node != node.number || now_ > query.deadline) ++broken_;
+    query.outcome = done.outcome;
 }
 
 std::uint64_t World::ask(std::uint32_t number, const std::string& name, base::Duration time) {
     Node& node = *nodes_.at(number);
-    const std::uint64_t question = questions_.size();
-    questions_[question] = {number, node.life, now_ + time, std::nullopt};
-    node.resolver->ask(QuestionId{question}, name, now_ + time, now_, node.answers);
+    const std::uint64_t query = queries_.size();
+    queries_[query] = {number, node.life, now_ + time, std::nullopt};
+    node.resolver->ask(QueryId{query}, name, now_ + time, now_, node.answers);
     flush(node);
-    return question;
+    return query;
 }
 
-const std::optional<Outcome>& World::outcome(std::uint64_t question) const {
-    return questions_.at(question).outcome;
+const std::optional<Outcome>& World::outcome(std::uint64_t query) const {
+    return queries_.at(query).outcome;
 }
 
 Outcome World::resolve(std::uint32_t node, const std::string& name, base::Duration time) {
-    const std::uint64_t question = ask(node, name, time);
-    for (const TimePoint end = now_ + time; !outcome(question) && now_ < end;)
+    const std::uint64_t query = ask(node, name, time);
+    for (const TimePoint end = now_ + time; !outcome(query) && now_ < end;)
         run_for(10ms);
-    GRAPEVINE_ASSERT(outcome(question).has_value(), "a question ends by its deadline");
-    return *outcome(question);
+    GRAPEVINE_ASSERT(outcome(query).has_value(), "a query ends by its deadline");
+    return *outcome(query);
 }
 
-std::uint64_t World::questions_open() const {
-    return static_cast<std::uint64_t>(std::count_if(questions_.begin(), questions_.end(), [&](const auto& entry) {
+std::uint64_t World::queries_open() const {
+    return static_cast<std::uint64_t>(std::count_if(queries_.begin(), queries_.end(), [&](const auto& entry) {
         const Node& node = *nodes_.at(entry.second.node);
         return !entry.second.outcome && node.alive && node.life == entry.second.life;
     }));

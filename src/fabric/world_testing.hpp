@@ -1,7 +1,7 @@
 #pragma once
 
 // A fabric of whole meshes: the real backbones and resolvers, joined by a topic that floods with delay and loss, and by
-// streams for questions. What surrounds them is modelled: a directory that notices a start after 300 ms and a death
+// streams for queries. What surrounds them is modelled: a directory that notices a start after 300 ms and a death
 // after 3 s, and members that are signed digests. Runs in virtual time; the same seed gives the same run.
 
 #include <cstdint>
@@ -22,7 +22,7 @@ struct Shape {
     std::uint32_t gateways = 3;  // Of each mesh.
     std::uint32_t members = 10;  // Of each mesh, as its directory counts them.
     std::uint32_t fabrics = 1;   // Meshes are dealt to them in turn; the topic does not keep them apart.
-    double loss = 0;             // Of each copy of a broadcast, of each question and of each answer.
+    double loss = 0;             // Of each copy of a broadcast, of each query and of each answer.
     base::Duration delay_max = 80ms;
     std::uint64_t seed = 1;
 };
@@ -55,9 +55,9 @@ public:
     void run_until(TimePoint until);
     void run_for(base::Duration time) { run_until(now_ + time); }
 
-    // Nothing while the question is open.
+    // Nothing while the query is open.
     std::uint64_t ask(std::uint32_t node, const std::string& name, base::Duration time = 10s);
-    [[nodiscard]] const std::optional<Outcome>& outcome(std::uint64_t question) const;
+    [[nodiscard]] const std::optional<Outcome>& outcome(std::uint64_t query) const;
     // Asks, and runs until it is answered.
     Outcome resolve(std::uint32_t node, const std::string& name, base::Duration time = 10s);
 
@@ -74,16 +74,16 @@ public:
     // Bytes and number of summaries that a mesh's gateways said.
     [[nodiscard]] std::uint64_t bytes_said(std::uint32_t mesh) const { return bytes_said_.at(mesh); }
     [[nodiscard]] std::uint64_t times_said(std::uint32_t mesh) const { return times_said_.at(mesh); }
-    // Questions that had no outcome by their deadline, or more than one; questions served that had not one answer.
+    // Queries that had no outcome by their deadline, or more than one; queries served that had not one answer.
     [[nodiscard]] std::uint64_t broken_promises() const { return broken_; }
-    [[nodiscard]] std::uint64_t questions() const { return questions_.size(); }
-    [[nodiscard]] std::uint64_t questions_open() const;
-    // Peers' questions that reached a node which lives and did not answer.
+    [[nodiscard]] std::uint64_t queries() const { return queries_.size(); }
+    [[nodiscard]] std::uint64_t queries_open() const;
+    // Peers' queries that reached a node which lives and did not answer.
     [[nodiscard]] std::uint64_t served_open() const;
 
 private:
     struct Node;
-    struct Question {
+    struct Query {
         std::uint32_t node = 0;
         std::uint64_t life = 0;
         TimePoint deadline;
@@ -112,9 +112,9 @@ private:
     void flush(Node& node);
     void handle(Node& node, const Broadcast& broadcast);
     void join(Node& node);
-    void handle(Node& node, const SendQuestion& question);
+    void handle(Node& node, const SendQuery& query);
     void handle(Node& node, const Answer& answer);
-    void handle(Node& node, const DropQuestion& drop);
+    void handle(Node& node, const DropQuery& drop);
     void handle(Node& node, const Done& done);
     [[nodiscard]] std::optional<TimePoint> next_of(const Node& node) const;
 
@@ -127,7 +127,7 @@ private:
     std::vector<std::uint32_t> members_;
     std::vector<bool> split_;
     std::multimap<TimePoint, std::function<void()>> events_;
-    std::map<std::uint64_t, Question> questions_;
+    std::map<std::uint64_t, Query> queries_;
     std::map<std::uint64_t, Served> served_;
     std::map<std::pair<std::uint32_t, TryId>, std::uint64_t> ref_of_;
     std::vector<std::uint64_t> bytes_said_;

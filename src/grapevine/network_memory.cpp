@@ -15,7 +15,7 @@ namespace {
 constexpr const char* kFile = "network";
 constexpr const char* kNetworkSite = "node.network";
 
-// What rule 2 compares.
+// What decides whether the file is written again.
 io::NetworkState without_ages(io::NetworkState state) {
     for (auto* peers : {&state.known.members, &state.known.gateways}) {
         for (paths::KnownPeer& peer : *peers)
@@ -83,7 +83,6 @@ void NetworkMemory::on_event(const stack::Event& event) {
     if (!closed_ && may_change_peers(event)) write_later();
 }
 
-// Rule 3.
 void NetworkMemory::write_later() {
     if (task_) return;
     const base::TimePoint now = host_.now();
@@ -111,7 +110,7 @@ void NetworkMemory::write() {
     }
     host_.health().raise(telemetry::HealthCode::network_file, {},
                          done.error().message + "; after a restart this node may not find its mesh", host_.now());
-    if (!closed_) {  // Rule 4.
+    if (!closed_) {
         task_ = host_.runtime().at(host_.now() + kPauseMax, kWriteAfter, [this] {
             task_.reset();
             write();

@@ -33,7 +33,7 @@ struct NetworkOwner {
     std::string fabric;
 };
 
-// What the former incarnation of this node left, as far as it can be used (rule 1).
+// What the former incarnation of this node left, as far as it can be used.
 io::NetworkState read_network_memory(const std::filesystem::path& data_dir, const NetworkOwner& owner,
                                      io::Runtime& runtime);
 

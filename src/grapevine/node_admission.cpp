@@ -24,7 +24,6 @@ constexpr const char* kTrustFile = "trust";
 constexpr std::string_view kVisitPrefix = "visit-";  // Before the name of a mesh.
 constexpr const char* kAdmissionSite = "node.admission";
 
-// Rule 5.
 template <typename T>
 std::optional<T> kept_value(const std::filesystem::path& path, base::Result<T> (*read)(const std::filesystem::path&),
                             io::Log& log) {
@@ -75,14 +74,13 @@ base::Status add_lists(const NodeOptions& options, const std::filesystem::path* 
     return {};
 }
 
-// Rule 4.
 io::Trust trust_now(const io::Trust& configured, const std::string& mesh, const std::filesystem::path* kept,
                     io::Log& log) {
     const auto told = kept != nullptr ? kept_value(*kept / kTrustFile, io::read_trust_file, log) : std::nullopt;
     return told && told->mesh == mesh && told->configured == configured ? told->now : configured;
 }
 
-// Rule 2. Compares what speaks for a ticket, in this order.
+// Compares what speaks for a ticket, in this order.
 class Preference {
 public:
     Preference(std::string type, std::vector<base::Bytes> lists, base::WallTime wall)

@@ -9,7 +9,7 @@
 //  2. Of the configured and the kept ticket for a mesh the one counts that holds now; of two, the one that was signed
 //     last, or where that is not known expires later. A kept one of another mesh, authority or node is no
 //     candidate.
-//  3. All lists are looked at; of each authority the highest version wins (admission/gatekeeper.hpp, rule 5).
+//  3. All lists are looked at; of each authority the highest version wins.
 //  4. The kept trust counts while the configuration says what it said when the trust was kept. Whoever changes the
 //     configuration has the last word.
 //  5. What is configured and bad is an error. What was kept and cannot be read is told in the log and ignored: the
@@ -37,7 +37,7 @@ base::Result<io::Trust> configured_trust(const NodeOptions& options);
 base::Result<node::AdmissionConfig> admission_config(const NodeOptions& options, const std::filesystem::path* kept,
                                                      io::Runtime& runtime);
 
-// Rule 1, for any event of the stack.
+// Acts on the events of the stack that concern admission.
 struct AdmissionKeeper {
     std::filesystem::path data_dir;
     std::string mesh;

@@ -216,7 +216,6 @@ base::Status NodeStart::create() {
     config->stack.mesh->admission.open = options_.open;
     if (const auto checked = services::check_admission(key_->id(), *config->stack.mesh); !checked) {
         if (!options_.authority.empty()) return fail_step(std::move(span), checked.error());
-        // Rule 5 of node_admission.hpp.
         loop_.runtime().log().write(io::LogLevel::error, "node.admission", "%s; this node starts without a ticket",
                                     checked.error().message.c_str());
         config->stack.mesh->admission.ticket.clear();

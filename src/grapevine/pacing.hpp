@@ -1,6 +1,6 @@
 #pragma once
 
-// When each message of a constant rate is due, counted from the start: rule 1 of <grapevine/producer.hpp>. Exact for
+// When each message of a constant rate is due, counted from the start (<grapevine/producer.hpp>). Exact for
 // any length of time: no rounding adds up.
 
 #include <chrono>

@@ -24,7 +24,7 @@ constexpr std::size_t kSizeMax = std::size_t{60} << 10U;
 constexpr std::uint32_t kUnansweredMax = 16384;
 constexpr std::chrono::milliseconds kReportLeast{10};
 constexpr std::chrono::milliseconds kRetry{10};  // After the node took no more.
-constexpr std::chrono::seconds kLostAfter{2};    // Rule 4.
+constexpr std::chrono::seconds kLostAfter{2};
 constexpr std::size_t kBufferBytes = 64 * 1024;
 
 Status check(const ProducerOptions& options) {

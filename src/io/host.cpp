@@ -113,7 +113,7 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
         if (telemetry_ != nullptr) stack.recorder = &telemetry_->recorder();
         if (config.serve_relay) stack.quic.alpns.emplace_back(quic::kAddressDiscoveryAlpn);
         if (stack.mesh) {
-            stack.mesh->statements = &share_->statements();
+            stack.mesh->signed_messages = &share_->signed_messages();
             stack.mesh->verified = &share_->verified();
         }
         stack_ = std::make_unique<stack::Stack>(stack, key, rng_, ledger_);

@@ -54,7 +54,7 @@ struct HostConfig {
     // Relays of which the nearest becomes this node's home. None: one that its mesh uses, where it is behind a NAT.
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
-    bool serve_relay = false;  // For others (relay/node_relays.hpp, rule 4).
+    bool serve_relay = false;  // For others.
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
     // The steps of the whole start, of which the host's become some; null: none. Used in start() only.
@@ -101,10 +101,10 @@ public:
     [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
     // Where the sockets are bound: HostConfig::former of the next incarnation.
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
-    // Figures of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
+    // Counters of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
     [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
     // Without those of the stack.
-    [[nodiscard]] std::vector<stack::NamedCounter> own_figures() const;
+    [[nodiscard]] std::vector<stack::NamedCounter> own_counters() const;
     [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
     [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
     // What is wrong with this node: raised and cleared by whoever at the edge can tell, at any time on the loop's

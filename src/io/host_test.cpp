@@ -64,10 +64,10 @@ struct Peer : HostListener {
     std::string close_text;
 };
 
-std::uint64_t figure(const Host& host, const std::string& name) {
+std::uint64_t counter(const Host& host, const std::string& name) {
     for (const stack::NamedCounter& entry : host.named_counters())
         if (entry.name == name) return entry.value;
-    ADD_FAILURE() << "no figure " << name;
+    ADD_FAILURE() << "no counter " << name;
     return 0;
 }
 
@@ -108,7 +108,7 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
     client.pump();
     EXPECT_TRUE(run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
-    EXPECT_GT(figure(*client.host, "udp.datagrams_sent"), 4 * figure(*client.host, "udp.gso_batches_sent"))
+    EXPECT_GT(counter(*client.host, "udp.datagrams_sent"), 4 * counter(*client.host, "udp.gso_batches_sent"))
         << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
     client.host->touch();
@@ -191,7 +191,7 @@ TEST(Host, MeshNodesFindEachOtherAndAnswerTheControlSocket) {
     EXPECT_TRUE(run_until(runtime, [&] { return stopped; }));
 }
 
-TEST(Host, EveryFigureBecomesAPointOfAMetric) {
+TEST(Host, EveryCounterBecomesAPointOfAMetric) {
     Runtime runtime;
     Peer one(runtime, mesh({}));
     OtelEnvironment environment;
@@ -235,8 +235,8 @@ TEST(Host, AnEchoIsAnsweredWithoutATurn) {
     std::array<std::uint64_t, 3> seen{};
     EXPECT_TRUE(run_until(runtime, [&] {
         const auto before = seen;
-        seen = {figure(*two.host, "host.turns"), figure(*two.host, "udp.datagrams_received"),
-                figure(*two.host, "udp.datagrams_sent")};
+        seen = {counter(*two.host, "host.turns"), counter(*two.host, "udp.datagrams_received"),
+                counter(*two.host, "udp.datagrams_sent")};
         return seen[0] == before[0] && seen[1] > before[1] && seen[2] > before[2];
     }));
 }

@@ -1,12 +1,12 @@
 #pragma once
 
-// What the nodes of one loop have alike, and hold once: verified statements, and the load of their process. It
+// What the nodes of one loop have alike, and hold once: verified signed messages, and the load of their process. It
 // lives as long as one of them does, and belongs to the loop's thread.
 
 #include <memory>
 
 #include "base/verification_memo.hpp"
-#include "directory/statement_pool.hpp"
+#include "directory/signed_message_pool.hpp"
 #include "io/loop/runtime.hpp"
 #include "io/telemetry/load_sampler.hpp"
 
@@ -20,13 +20,13 @@ public:
 
     explicit LoopShare(base::TimePoint now) : sampler_(now) {}
 
-    [[nodiscard]] directory::StatementPool& statements() { return statements_; }
+    [[nodiscard]] directory::SignedMessagePool& signed_messages() { return signed_messages_; }
     [[nodiscard]] base::VerificationMemo& verified() { return verified_; }
     // The load of the process, divided by the number of its nodes. At most a second old.
     [[nodiscard]] ProcessLoad load_of_node(base::TimePoint now);
 
 private:
-    directory::StatementPool statements_;
+    directory::SignedMessagePool signed_messages_;
     base::VerificationMemo verified_{256};  // Summaries and publications reach all nodes at about the same time.
     LoadSampler sampler_;
     ProcessLoad load_;

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t kLeadMin = 4;   // The vote always names somebody, also where there is no majority.
 constexpr std::size_t kLeadMax = 16;  // So that a flood that has ended is soon outvoted.
 
-// Rule 1. In a tie, the newcomer's own network gives way.
+// In a tie, the newcomer's own network gives way.
 std::vector<std::size_t> of_largest_network(std::span<const Tenure> neighbors, const base::SocketAddr& newcomer) {
     std::vector<std::size_t> found;
     std::pair<std::ptrdiff_t, bool> most{};
@@ -25,7 +25,6 @@ std::vector<std::size_t> of_largest_network(std::span<const Tenure> neighbors, c
     return found;
 }
 
-// Rule 5.
 bool is_anchor(std::span<const Tenure> neighbors, const Tenure& one, base::TimePoint now) {
     const auto older = std::ranges::count_if(neighbors, [&](const Tenure& other) { return other.since < one.since; });
     return now - one.since >= kAnchorAfter && static_cast<std::size_t>(older) < kAnchors;
@@ -38,7 +37,7 @@ std::optional<std::size_t> EvictionPolicy::choose(std::span<const Tenure> neighb
                                                   base::Rng& rng) {
     on_demand(newcomers_network, now);
     const auto is_protected = [&](std::size_t i) { return now - neighbors[i].since >= kProtectedAfter; };
-    if (const auto flooder = flooded_by(now); flooder && *flooder != newcomers_network) {  // Rule 3.
+    if (const auto flooder = flooded_by(now); flooder && *flooder != newcomers_network) {
         const auto found = std::ranges::find(neighbors, *flooder, &Tenure::network);
         if (found != neighbors.end()) return static_cast<std::size_t>(found - neighbors.begin());
     }
@@ -46,7 +45,7 @@ std::optional<std::size_t> EvictionPolicy::choose(std::span<const Tenure> neighb
     const std::size_t drawn = candidates[rng.index(candidates.size())];
     const base::SocketAddr& network = neighbors[drawn].network;
     if (network != newcomers_network) {
-        if (is_protected(drawn) || is_flooded(now)) {  // Rule 4.
+        if (is_protected(drawn) || is_flooded(now)) {
             for (std::size_t i = 0; i < neighbors.size(); ++i)
                 if (neighbors[i].network != network && !is_protected(i)) return i;
             if (neighbors.size() < size_max) return std::nullopt;
@@ -57,7 +56,8 @@ std::optional<std::size_t> EvictionPolicy::choose(std::span<const Tenure> neighb
     std::erase_if(candidates, is_protected);
     if (!candidates.empty()) return candidates[rng.index(candidates.size())];
     const auto youth = [&](const Tenure& one) {
-        return std::pair{network == newcomers_network && one.network == network, one.since};  // Rule 1 goes first.
+        return std::pair{network == newcomers_network && one.network == network,
+                         one.since};  // The newcomer's network first.
     };
     return static_cast<std::size_t>(std::ranges::max_element(neighbors, {}, youth) - neighbors.begin());
 }

@@ -48,7 +48,7 @@ public:
                                       const base::SocketAddr& newcomers_network, base::TimePoint now, base::Rng& rng);
     // Somebody of this network wanted a place, and none was free.
     void on_demand(const base::SocketAddr& network, base::TimePoint now);
-    // Rule 3. Absent: there is no flood, or no one network behind it.
+    // Absent: there is no flood, or no one network behind it.
     [[nodiscard]] std::optional<base::SocketAddr> flooded_by(base::TimePoint now) const;
 
 private:

@@ -54,8 +54,8 @@ wire::MembershipMessage message(Input& in) {
     }
 }
 
-// The twin: neighbours as the effects tell them.
-struct Twin {
+// The model: neighbours as the effects tell them.
+struct ReferenceModel {
     std::set<base::EndpointId> neighbors;
     bool connected = false;
 
@@ -81,16 +81,16 @@ struct Twin {
     }
 };
 
-void check(const HyParView& view, const Twin& twin, const membership::Config& config, base::TimePoint now) {
+void check(const HyParView& view, const ReferenceModel& model, const membership::Config& config, base::TimePoint now) {
     const std::set<base::EndpointId> active(view.active().begin(), view.active().end());
-    GRAPEVINE_ASSERT(active == twin.neighbors && active.size() == view.active().size(), "invariant 2");
+    GRAPEVINE_ASSERT(active == model.neighbors && active.size() == view.active().size(), "invariant 2");
     GRAPEVINE_ASSERT(view.active().size() <= config.active_view_max, "invariant 1: active capacity");
     GRAPEVINE_ASSERT(view.passive().size() <= config.passive_view_capacity, "invariant 1: passive capacity");
     for (const base::EndpointId& id : view.passive())
         GRAPEVINE_ASSERT(!active.contains(id) && id != peer(0), "invariant 1: one view");
     GRAPEVINE_ASSERT(!active.contains(peer(0)), "invariant 1: self");
     GRAPEVINE_ASSERT(view.requests() <= membership::kRequestsMax, "invariant 3: bound");
-    GRAPEVINE_ASSERT(twin.connected == !active.empty(), "invariant 4");
+    GRAPEVINE_ASSERT(model.connected == !active.empty(), "invariant 4");
     if (active.size() < config.active_view_capacity && !view.passive().empty())
         GRAPEVINE_ASSERT(view.next_deadline().has_value(), "invariant 5");
     (void)now;
@@ -105,7 +105,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     membership::Config config;
     config.passive_view_capacity = 12;
     HyParView view(peer(0), config, rng, ledger);
-    Twin twin;
+    ReferenceModel model;
     base::TimePoint now{};
     for (int steps = 0; !in.done() && steps < 400; ++steps) {
         membership::Effects out;
@@ -123,14 +123,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
                 break;
             default: view.on_message(peer(in.byte() % 32), message(in), now, out); break;
         }
-        twin.follow(out);
-        check(view, twin, config, now);
+        model.follow(out);
+        check(view, model, config, now);
     }
     membership::Effects out;
     view.quit(now, out);
     for (const membership::Effect& effect : out)
-        if (const auto* down = std::get_if<membership::NeighborDown>(&effect)) twin.neighbors.erase(down->peer);
-    GRAPEVINE_ASSERT(twin.neighbors.empty() && !view.next_deadline() && view.requests() == 0, "invariant 7");
+        if (const auto* down = std::get_if<membership::NeighborDown>(&effect)) model.neighbors.erase(down->peer);
+    GRAPEVINE_ASSERT(model.neighbors.empty() && !view.next_deadline() && view.requests() == 0, "invariant 7");
     GRAPEVINE_ASSERT(ledger[telemetry::Kind::active_peer].alive() == 0, "born minus ended is alive");
     return 0;
 }

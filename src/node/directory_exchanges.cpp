@@ -13,11 +13,11 @@ DirectoryExchanges::Exchange* DirectoryExchanges::begin(const base::EndpointId& 
         return nullptr;
     }
     ++counters_.opened;
-    const auto question = elsewhere_.contains(peer) ? directory::SyncSession::Question::about_us
-                                                    : directory::SyncSession::Question::what_differs;
+    const auto query = elsewhere_.contains(peer) ? directory::SyncSession::Question::about_us
+                                                 : directory::SyncSession::Question::what_differs;
     const ExchangeId exchange = work.next_exchange();
     auto& opened = open_.try_emplace(exchange, Exchange{peer, attempt, {directory_, peer, ledger_}}).first->second;
-    wire::SyncTurn turn = opened.session.start(question);
+    wire::SyncTurn turn = opened.session.start(query);
     turn.context = tracer_.sync_opened(exchange, peer, attempt);
     BeginExchange begin{exchange, peer, std::move(turn), Last::no};
     begin.members_only = true;

@@ -49,7 +49,7 @@ struct BeginExchange {
     base::EndpointId peer;
     wire::MeshFrame frame;
     Last last = Last::yes;
-    SessionChoice way = SessionChoice::dial;
+    SessionChoice session = SessionChoice::dial;
     bool members_only = false;            // Not with a peer of another mesh.
     std::optional<base::TimePoint> by{};  // All is over by then, the dial included; absent: the layer below decides.
 };

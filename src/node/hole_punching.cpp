@@ -60,7 +60,7 @@ void HolePunching::on_punch_me(const Peer& from, ExchangeId exchange, wire::Punc
 
 void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::Locate& locate, base::TimePoint now,
                              Work& work) {
-    if (exchange.is_ours()) return work.tell(EndExchange{exchange, EndCause::violated, "a question as an answer"});
+    if (exchange.is_ours()) return work.tell(EndExchange{exchange, EndCause::violated, "a query as an answer"});
     ++counters_.located_for_others;
     work.tell(TellWhere{exchange, from.id, locate.who});
     const bool is_linked = locate.who == from.id || locate.who == self_ || is_neighbor_(locate.who);
@@ -88,9 +88,9 @@ void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Int
     if (is_seen && std::find(addresses.begin(), addresses.end(), from.remote) == addresses.end())
         addresses.insert(addresses.begin(), from.remote);
     if (addresses.size() > wire::kPunchAddrsMax) addresses.resize(wire::kPunchAddrsMax);
-    const SessionChoice way = is_neighbor_(introduce.to) ? SessionChoice::any : SessionChoice::existing;
+    const SessionChoice session = is_neighbor_(introduce.to) ? SessionChoice::any : SessionChoice::existing;
     BeginExchange begin{work.next_exchange(), introduce.to, wire::PunchMe{from.id, std::move(addresses)}, Last::yes,
-                        way};
+                        session};
     work.tell(std::move(begin));
     work.tell(EndExchange{exchange});
 }

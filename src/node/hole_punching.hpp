@@ -15,7 +15,7 @@
 //                  this node learns how its own router maps.
 //
 // What others say of addresses is unverified, and may name a third party: the layer below sends one or two small
-// datagrams there, and no more (paths/peer_paths.hpp, rule 7).
+// datagrams there, and no more.
 
 #include <cstddef>
 #include <cstdint>

@@ -101,7 +101,7 @@ TEST_F(HolePunchingTest, APeerHearsWhereAnotherOneIsSeen) {
     ASSERT_EQ(told<TellWhere>().size(), 1U);
     EXPECT_EQ(told<TellWhere>()[0].asker, id(2));
     EXPECT_EQ(told<TellWhere>()[0].who, id(3));
-    ASSERT_EQ(told<BeginExchange>().size(), 1U) << "whom we are not connected with is dialled for the next question";
+    ASSERT_EQ(told<BeginExchange>().size(), 1U) << "whom we are not connected with is dialled for the next query";
     EXPECT_EQ(told<BeginExchange>()[0].peer, id(3));
     neighbors_ = {id(4)};
     receive(member, ExchangeId{3}, wire::Locate{id(4)});
@@ -125,11 +125,11 @@ TEST_F(HolePunchingTest, ANeighbourPassesOnWhoWaitsWhere) {
     const auto passed = told<BeginExchange>();
     ASSERT_EQ(passed.size(), 1U);
     EXPECT_EQ(passed[0].peer, id(3));
-    EXPECT_EQ(passed[0].way, SessionChoice::existing) << "nobody is dialled for it";
+    EXPECT_EQ(passed[0].session, SessionChoice::existing) << "nobody is dialled for it";
     EXPECT_EQ(passed[0].frame, wire::MeshFrame(wire::PunchMe{id(2), {at(2), at(7)}}));
     neighbors_ = {id(3)};
     receive({id(2), PeerRole::member, at(2)}, ExchangeId{3}, wire::Introduce{id(3), {}});
-    EXPECT_EQ(told<BeginExchange>()[1].way, SessionChoice::any) << "but a neighbour, whom we reach";
+    EXPECT_EQ(told<BeginExchange>()[1].session, SessionChoice::any) << "but a neighbour, whom we reach";
 }
 
 TEST_F(HolePunchingTest, ForAThirdOneTheNatsAreOpenedAndNoMore) {

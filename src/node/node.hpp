@@ -329,11 +329,11 @@ private:
     [[nodiscard]] bool is_mesh_neighbor(const base::EndpointId& peer) const;
     void carry_out(DirectoryWork& work);
     void carry_out(MemberFound& found);
-    void on_statement(const broadcast::Deliver& delivery);
+    void on_signed_message(const broadcast::Deliver& delivery);
     void on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by);
     void on_known(const base::EndpointId& id);
     void on_removed(const directory::EntryRemoved& removed);
-    void broadcast_statement(const directory::BroadcastStatement& statement);
+    void broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message);
     void on_seed_doubted(const base::EndpointId& id);
     void note_live_seeds();
     void accuse(const base::EndpointId& peer, wire::AccusationReason reason);

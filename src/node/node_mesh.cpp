@@ -26,7 +26,7 @@ directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* 
     config.staleness = mesh.staleness;
     config.probe_interval = kProbesPerRandomProbe * mesh.probe_interval;
     config.verified = mesh.verified;
-    config.statements = mesh.statements;
+    config.signed_messages = mesh.signed_messages;
     config.contexts = contexts;
     config.admission = admission;
     config.witness = witness;
@@ -133,16 +133,16 @@ Tracer::Label Node::label_of(const base::EndpointId& id) const {
     return {std::move(name), std::move(type)};
 }
 
-void Node::on_statement(const broadcast::Deliver& delivery) {
+void Node::on_signed_message(const broadcast::Deliver& delivery) {
     if (Service* service = service_for(delivery.content)) return service->on_gossip(delivery);
     delivery_hops_.record(delivery.scope.round.value);
-    tracer_.statement_came(delivery.from, delivery.content, delivery.scope.round.value, now_);
+    tracer_.signed_message_came(delivery.from, delivery.content, delivery.scope.round.value, now_);
     directory::Effects effects;
     const std::uint64_t before = mesh_->directory.counters().accepted;
-    mesh_->directory.on_statement(delivery.from, delivery.content, directory::Source::gossip, now_, effects);
+    mesh_->directory.on_signed_message(delivery.from, delivery.content, directory::Source::gossip, now_, effects);
     const bool accepted = mesh_->directory.counters().accepted != before;
-    if (!accepted) tracer_.statement_refused();
-    const auto step = accepted ? tracer_.statement_accepted(effects) : Tracer::Step();
+    if (!accepted) tracer_.signed_message_refused();
+    const auto step = accepted ? tracer_.signed_message_accepted(effects) : Tracer::Step();
     if (!effects.empty()) work_.post(DirectoryWork{std::move(effects), delivery.from}, tracer_.cause());
 }
 
@@ -161,7 +161,7 @@ void Node::carry_out(DirectoryWork& work) {
 void Node::on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by) {
     std::visit(
         Overloaded{
-            [&](const directory::BroadcastStatement& e) { broadcast_statement(e); },
+            [&](const directory::BroadcastSignedMessage& e) { broadcast_signed_message(e); },
             [&](const directory::ProbeMember& e) { mesh_->exchanges.begin_once(e.id, work_); },
             [&](const directory::CompareWith& e) { mesh_->exchanges.begin_once(e.neighbor, work_); },
             [&](const directory::EntryAdded& e) {
@@ -209,14 +209,14 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
         effect);
 }
 
-void Node::broadcast_statement(const directory::BroadcastStatement& statement) {
+void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {
     // The first neighbour makes a new digest. It would fetch this one, too, and pass it on.
-    if (statement.cause == directory::Cause::first && mesh_neighbors().empty())
-        return tracer_.broadcast_done(statement);
+    if (signed_message.cause == directory::Cause::first && mesh_neighbors().empty())
+        return tracer_.broadcast_done(signed_message);
     const auto receipt =
-        gossip_.broadcast(mesh_->topic, statement.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
+        gossip_.broadcast(mesh_->topic, signed_message.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
     if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
-    tracer_.broadcast_done(statement);
+    tracer_.broadcast_done(signed_message);
 }
 
 void Node::carry_out(MemberFound& found) {
@@ -374,10 +374,10 @@ void Node::say_to_lazy(const directory::Effects& effects) {
     const Topic* topic = gossip_.find(mesh_->topic);
     if (topic == nullptr) return;
     for (const auto& effect : effects) {
-        const auto* statement = std::get_if<directory::BroadcastStatement>(&effect);
-        if (statement == nullptr) continue;
+        const auto* signed_message = std::get_if<directory::BroadcastSignedMessage>(&effect);
+        if (signed_message == nullptr) continue;
         for (const auto& peer : topic->broadcast().peers(broadcast::LinkState::lazy))
-            send_whole(peer, mesh_->topic, statement->envelope, wire::ScopeKind::swarm);
+            send_whole(peer, mesh_->topic, signed_message->envelope, wire::ScopeKind::swarm);
     }
 }
 

@@ -20,7 +20,7 @@ const wire::Gossip* content_of(const wire::TopicMessage& message) {
 bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic, const wire::TopicMessage& message) {
     const Topic* joined = gossip_.find(topic);
     const bool is_neighbor = joined != nullptr && joined->membership().is_active(from);
-    if (!is_within_rate(from, admission::FrameClass::statement)) {
+    if (!is_within_rate(from, admission::FrameClass::signed_message)) {
         const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
         return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
     }

@@ -68,7 +68,7 @@ void Node::on_effect(const base::TopicId& topic, TopicEffect& effect) {
                    [&](membership::Isolated&) { set_connectivity(topic, paths::Connectivity::isolated); },
                    [&](membership::Rejoined&) { set_connectivity(topic, paths::Connectivity::connected); },
                    [&](broadcast::Deliver& e) {
-                       if (is_mesh_topic(topic)) return on_statement(e);
+                       if (is_mesh_topic(topic)) return on_signed_message(e);
                        if (is_reserved(topic)) return reserved_[topic].owner->on_gossip(e);
                        const auto step = tracer_.heard(topic, e.from, e.scope.round.value, e.content.size());
                        work_.tell(TopicReceived{topic, e.from, std::move(e.content), e.scope.round.value});

@@ -30,9 +30,9 @@ DirectoryRow to_row(directory::Row& row) {
     return out;
 }
 
-void append(std::vector<NamedCounter>& figures, std::string_view prefix, std::initializer_list<NamedCounter> own) {
-    for (const auto& figure : own)
-        figures.push_back({std::string(prefix) + figure.name, figure.value});
+void append(std::vector<NamedCounter>& counters, std::string_view prefix, std::initializer_list<NamedCounter> own) {
+    for (const auto& counter : own)
+        counters.push_back({std::string(prefix) + counter.name, counter.value});
 }
 
 }  // namespace grapevine::node

@@ -77,9 +77,10 @@ struct MeshConfig {
     // Shared by the nodes of one process, outlives them; null: each verifies every signature itself.
     base::VerificationMemo* verified = nullptr;
     AdmissionConfig admission{};
-    wire::Release release{};                         // Of the program, told to others.
-    KnownPeers known{};                              // As known_peers() of this node's former incarnation said.
-    directory::StatementPool* statements = nullptr;  // As `verified`; null: each node stores every digest itself.
+    wire::Release release{};  // Of the program, told to others.
+    KnownPeers known{};       // As known_peers() of this node's former incarnation said.
+    directory::SignedMessagePool* signed_messages =
+        nullptr;  // As `verified`; null: each node stores every digest itself.
     base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
 };
 
@@ -139,7 +140,7 @@ struct TellWhere {
     base::EndpointId asker;
     base::EndpointId who;
 };
-// A neighbour answered the same question.
+// A neighbour answered the same query.
 struct WasLocated {
     base::EndpointId by;
     base::EndpointId who;
@@ -195,7 +196,7 @@ struct TopicReceived {
     std::uint16_t hops = 0;
 };
 
-// A question to a peer's service that is answered later, by PingDone.
+// A query to a peer's service that is answered later, by PingDone.
 struct RequestId {
     std::uint64_t value = 0;
     friend auto operator<=>(const RequestId&, const RequestId&) = default;
@@ -252,6 +253,6 @@ DirectoryRow to_row(directory::Row& row);
 
 // A named counter ("gossip.duplicates"); telemetry/metric_catalogue.hpp says what each is exported as.
 using telemetry::NamedCounter;
-void append(std::vector<NamedCounter>& figures, std::string_view prefix, std::initializer_list<NamedCounter> own);
+void append(std::vector<NamedCounter>& counters, std::string_view prefix, std::initializer_list<NamedCounter> own);
 
 }  // namespace grapevine::node

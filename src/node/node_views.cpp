@@ -1,4 +1,4 @@
-// What a node shows of itself: names, the directory as rows, counters as figures.
+// What a node shows of itself: names, the directory as rows, counters by name.
 
 #include <numeric>
 #include <utility>
@@ -102,10 +102,10 @@ namespace {
 
 using node::append;
 
-void append(std::vector<NamedCounter>& figures, const std::string& prefix, const Topic& topic) {
+void append(std::vector<NamedCounter>& counters, const std::string& prefix, const Topic& topic) {
     const auto& quality = topic.broadcast().quality();
     const auto& c = topic.broadcast().counters();
-    append(figures, prefix,
+    append(counters, prefix,
            {{"payload_received", quality.payload_received},
             {"payload_sent", c.payload_sent},
             {"duplicates", quality.duplicates},
@@ -123,7 +123,7 @@ void append(std::vector<NamedCounter>& figures, const std::string& prefix, const
             {"lazy_queue_dropped", c.lazy_queue_dropped},
             {"announcements_refused", c.announcements_refused}});
     const auto& m = topic.membership().counters();
-    append(figures, prefix,
+    append(counters, prefix,
            {{"active_view", topic.membership().active().size()},
             {"passive_view", topic.membership().passive().size()},
             {"evictions", m.evictions},
@@ -135,9 +135,9 @@ void append(std::vector<NamedCounter>& figures, const std::string& prefix, const
             {"refused_list_excess", m.refused_list_excess}});
 }
 
-void append(std::vector<NamedCounter>& figures, const directory::Directory& directory) {
+void append(std::vector<NamedCounter>& counters, const directory::Directory& directory) {
     const auto& c = directory.counters();
-    append(figures, "directory.",
+    append(counters, "directory.",
            {{"size", directory.size()},
             {"suspicions", directory.suspicions()},
             {"cut_off", directory.cut_off()},
@@ -159,30 +159,31 @@ void append(std::vector<NamedCounter>& figures, const directory::Directory& dire
             {"returned", c.returned},
             {"forwarded", c.forwarded}});
     for (std::size_t i = 0; i < directory::kRefusals; ++i)
-        figures.push_back({"directory.refused." + std::string(name(static_cast<directory::Refusal>(i))), c.refused[i]});
+        counters.push_back(
+            {"directory.refused." + std::string(name(static_cast<directory::Refusal>(i))), c.refused[i]});
 }
 
-void append_rates(std::vector<NamedCounter>& figures, const admission::RateCounters& c) {
+void append_rates(std::vector<NamedCounter>& counters, const admission::RateCounters& c) {
     for (std::size_t i = 0; i < admission::kFrameClasses; ++i) {
         const auto frames = static_cast<admission::FrameClass>(i);
-        figures.push_back({"rates.refused." + std::string(admission::name(frames)), c.refused[i]});
+        counters.push_back({"rates.refused." + std::string(admission::name(frames)), c.refused[i]});
     }
-    figures.push_back({"rates.displaced", c.displaced});
+    counters.push_back({"rates.displaced", c.displaced});
 }
 
 }  // namespace
 
 std::vector<NamedCounter> Node::named_counters() const {
-    std::vector<NamedCounter> figures;
+    std::vector<NamedCounter> counters;
     for (const auto& topic : gossip_.topics())
-        append(figures,
+        append(counters,
                is_mesh_topic(topic)
                    ? "gossip."
                    : "topic." + (is_reserved(topic) ? reserved_.at(topic).name : topic.short_hex()) + ".",
                *gossip_.find(topic));
-    append(figures, "gossip.", {{"unknown_topic", gossip_.counters().unknown_topic}});
-    append(figures, "node.", {{"late_timers", health_.late_timers()}});
-    append(figures, "paths.",
+    append(counters, "gossip.", {{"unknown_topic", gossip_.counters().unknown_topic}});
+    append(counters, "node.", {{"late_timers", health_.late_timers()}});
+    append(counters, "paths.",
            {{"probes", monitor_.counters().probes},
             {"silent", monitor_.counters().silent},
             {"recovered", monitor_.counters().recovered},
@@ -192,19 +193,19 @@ std::vector<NamedCounter> Node::named_counters() const {
             {"addresses_displaced", book_.counters().addresses_displaced},
             {"addresses_left_out", book_.counters().addresses_left_out},
             {"clock_claims_refused", tracer_.clocks().refused()}});
-    if (!mesh_) return figures;
-    append(figures, "paths.",
+    if (!mesh_) return counters;
+    append(counters, "paths.",
            {{"seed_attempts", mesh_->seeds.counters().attempts},
             {"seed_failures", mesh_->seeds.counters().failures},
             {"remembered", mesh_->remembered.size()},
             {"remembered_tried", mesh_->remembered.counters().tried}});
     const auto& exchanges = mesh_->exchanges.counters();
-    append(figures, "sync.",
+    append(counters, "sync.",
            {{"opened", exchanges.opened},
             {"refused", exchanges.refused},
             {"failed", exchanges.failed},
             {"open", mesh_->exchanges.size()}});
-    append(figures, "mesh.",
+    append(counters, "mesh.",
            {{"refused_rate", refusals_.rate},
             {"refused_visitor", refusals_.visitor},
             {"refused_host", refusals_.host},
@@ -213,18 +214,18 @@ std::vector<NamedCounter> Node::named_counters() const {
             {"echoes_answered", mesh_->pings.counters().echoes_answered},
             {"syncs_served", exchanges.served}});
     const auto& punching = mesh_->punching.counters();
-    append(figures, "punching.",
+    append(counters, "punching.",
            {{"sought", punching.sought},
             {"answered", punching.answered},
             {"introduced", punching.introduced},
             {"nats_opened", punching.nats_opened},
             {"locates", punching.locates},
             {"located_for_others", punching.located_for_others}});
-    append_rates(figures, limits_.counters());
-    append(figures, mesh_->directory);
+    append_rates(counters, limits_.counters());
+    append(counters, mesh_->directory);
     for (const Service* service : mesh_->services)
-        service->add_counters(figures);
-    return figures;
+        service->add_counters(counters);
+    return counters;
 }
 
 bool Node::is_eager(const base::EndpointId& peer) const {

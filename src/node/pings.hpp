@@ -4,7 +4,7 @@
 // each side sees the other. An introduction is a ping that nobody else hears of: before it come both hellos.
 //
 // A ping ends within kPingMax, the dial included. Of those of the application PingDone tells, of introductions
-// Introduced. With a recorder each is a span from the question to its answer, and its answer tells of the peer's clock;
+// Introduced. With a recorder each is a span from the query to its answer, and its answer tells of the peer's clock;
 // at most kPingSpansMax at a time, what is more is not told.
 
 #include <cstddef>

@@ -70,7 +70,7 @@ TEST_F(PingsTest, EachSideTellsTheOtherWhereItSeesIt) {
     const auto* said = last<BeginExchange>();
     ASSERT_NE(said, nullptr);
     EXPECT_EQ(said->frame, wire::MeshFrame(wire::ObservedAddress{address(2)}));
-    EXPECT_EQ(said->way, SessionChoice::existing) << "nobody is dialled for it";
+    EXPECT_EQ(said->session, SessionChoice::existing) << "nobody is dialled for it";
     receive({id(2), PeerRole::visitor, address(2), 1ms}, ExchangeId{1}, wire::ObservedAddress{address(9)});
     EXPECT_EQ(observed_.all(), (std::deque<paths::ObservedAddresses::Observation>{{id(2), address(9)}}));
     ASSERT_NE(last<EndExchange>(), nullptr);

@@ -43,7 +43,7 @@ public:
     // The node says goodbye next: end whatever is left.
     virtual void on_leave() {}
     // For `grapevine status` and the metrics.
-    virtual void add_counters(std::vector<NamedCounter>& /*figures*/) const {}
+    virtual void add_counters(std::vector<NamedCounter>& /*counters*/) const {}
 
     // A session with a peer has begun, whoever dialled: both have said hello. And it has ended.
     virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}

@@ -219,8 +219,8 @@ void Tracer::sync_over(ExchangeId exchange, const directory::SyncTally& tally, d
     if (it == exchanges_.end()) return;
     OpenSpan& span = frame(it->second).span;
     span.set("turns", static_cast<std::int64_t>(tally.turns));
-    span.set("statements_sent", static_cast<std::int64_t>(tally.statements_sent));
-    span.set("statements_received", static_cast<std::int64_t>(tally.statements_received));
+    span.set("signed_messages_sent", static_cast<std::int64_t>(tally.signed_messages_sent));
+    span.set("signed_messages_received", static_cast<std::int64_t>(tally.signed_messages_received));
     span.set("contested", static_cast<std::int64_t>(tally.contested));
     span.set("newcomer", source == directory::Source::bootstrap);
     if (!error.empty()) span.fail(error);

@@ -10,8 +10,8 @@
 //     of a signature above all, lies inside.
 //  3. What outlives its input (joining, an exchange, a retry of a seed) is kept open in a bounded table, is a root, and
 //     links to what caused it, since it cannot lie inside.
-//  4. A statement of ours is broadcast in a producer span whose context is signed with it. The times of a context are
-//     on the clock of who sends it: a producer caused by a remote span is therefore a root too, with a link.
+//  4. A signed message of ours is broadcast in a producer span whose context is signed with it. The times of a context
+//     are on the clock of who sends it: a producer caused by a remote span is therefore a root too, with a link.
 //  5. Without a recorder, or where the filter refuses, each call costs a branch or two.
 
 #include <cstddef>
@@ -55,7 +55,7 @@ public:
     Tracer(const Tracer&) = delete;
     Tracer& operator=(const Tracer&) = delete;
 
-    // Rule 1: what is under way, for what is still to be done because of it. Empty: nothing is told.
+    // What is under way, for what is still to be done because of it. Empty: nothing is told.
     class Cause {
     public:
         Cause() = default;
@@ -100,7 +100,7 @@ public:
     };
     // Goes on with what a cause was taken for.
     Step resume(const Cause& cause) { return cause ? Step(*this, cause) : Step(); }
-    // Rule 2. Of nested ones the outermost counts.
+    // Of nested ones the outermost counts.
     class [[nodiscard]] Moment {
     public:
         explicit Moment(Tracer& tracer);
@@ -126,12 +126,14 @@ public:
     Step neighbor_up(const base::TopicId& topic, const base::EndpointId& peer);
     Step neighbor_down(const base::TopicId& topic, const base::EndpointId& peer, membership::DownReason reason);
 
-    // Statements. on_statement: before the directory sees one that came by gossip; accepted() or refused() after it.
-    base::TraceContext statement(directory::Cause cause, const base::EndpointId& about) override;
-    void broadcast_done(const directory::BroadcastStatement& statement);
-    void statement_came(const base::EndpointId& from, base::ByteView envelope, std::uint16_t hops, base::TimePoint now);
-    Step statement_accepted(const directory::Effects& effects);
-    void statement_refused();
+    // Signed messages. on_signed_message: before the directory sees one that came by gossip; accepted() or refused()
+    // after it.
+    base::TraceContext signed_message(directory::Cause cause, const base::EndpointId& about) override;
+    void broadcast_done(const directory::BroadcastSignedMessage& signed_message);
+    void signed_message_came(const base::EndpointId& from, base::ByteView envelope, std::uint16_t hops,
+                             base::TimePoint now);
+    Step signed_message_accepted(const directory::Effects& effects);
+    void signed_message_refused();
     // The estimate of the clock of `peer`, which sent this context itself and straight to us.
     // Its round trip, if that of the link to it is not meant.
     std::optional<telemetry::ClockOffset> offset_of(const base::EndpointId& peer, const base::TraceContext& context,
@@ -144,7 +146,7 @@ public:
 
     // Members.
     Step discovered(const base::EndpointId& id, directory::Source source);
-    // Our own accusation began its span when it was signed (statement), and ends it once it is broadcast.
+    // Our own accusation began its span when it was signed (signed message), and ends it once it is broadcast.
     Step suspected(const base::EndpointId& accused, const directory::Accuser& accuser);
     Step refuted(const base::EndpointId& accused, directory::Refutation by);
     Step left(const base::EndpointId& id);
@@ -174,10 +176,10 @@ private:
         std::size_t uses = 0;
         Cause parent;  // Ends after this one.
         telemetry::OpenSpan span;
-        bool remote = false;                  // Rule 4.
+        bool remote = false;
         std::optional<base::TopicId> joined;  // The join that ends with this.
     };
-    struct Saying {  // A statement that is signed and not yet broadcast.
+    struct Saying {  // A signed message that is signed and not yet broadcast.
         directory::Cause cause;
         base::EndpointId about;
         telemetry::OpenSpan verdict;  // Accusation and confirmation: suspected, died.
@@ -194,7 +196,7 @@ private:
         std::string reason;
         telemetry::OpenSpan span;
     };
-    struct Arrival {  // The statement that the directory is judging.
+    struct Arrival {  // The signed message that the directory is judging.
         telemetry::OpenSpan span;
         base::EndpointId author;
         bool remote = false;
@@ -209,7 +211,6 @@ private:
     void release(std::uint64_t frame);
     [[nodiscard]] Frame& frame(const Cause& cause) { return frames_.at(cause.frame()); }
     telemetry::OpenSpan begin(const telemetry::SpanSpec& spec);
-    // Rule 3.
     telemetry::OpenSpan begin_root(const telemetry::SpanSpec& spec);
     telemetry::OpenSpan event(const telemetry::SpanSpec& spec, const base::EndpointId& peer);
     [[nodiscard]] Cause begin(telemetry::OpenSpan span, bool remote, Cause parent);

@@ -1,4 +1,4 @@
-// What the tracer tells of statements and members.
+// What the tracer tells of signed messages and members.
 
 #include <algorithm>
 
@@ -38,7 +38,7 @@ std::string_view name(wire::AccusationPhase phase) {
 
 }  // namespace
 
-base::TraceContext Tracer::statement(directory::Cause cause, const base::EndpointId& about) {
+base::TraceContext Tracer::signed_message(directory::Cause cause, const base::EndpointId& about) {
     const telemetry::SpanSpec& spec = is_change(cause) ? spans::kBroadcastChange : spans::kBroadcastRefresh;
     if (!wants(spec)) return {};
     if (sayings_.size() >= kOpenMax) {
@@ -58,7 +58,6 @@ base::TraceContext Tracer::statement(directory::Cause cause, const base::Endpoin
     return context;
 }
 
-// Rule 4.
 OpenSpan Tracer::produce(const telemetry::SpanSpec& spec, const OpenSpan& verdict) {
     const OpenSpan* cause = verdict.context().is_valid() ? &verdict : current();
     if (cause != nullptr && !is_remote()) return recorder_->begin(spec, *cause);
@@ -67,13 +66,13 @@ OpenSpan Tracer::produce(const telemetry::SpanSpec& spec, const OpenSpan& verdic
     return span;
 }
 
-void Tracer::broadcast_done(const directory::BroadcastStatement& statement) {
-    if (!statement.context.is_valid()) return;
+void Tracer::broadcast_done(const directory::BroadcastSignedMessage& signed_message) {
+    if (!signed_message.context.is_valid()) return;
     const auto it = std::find_if(sayings_.begin(), sayings_.end(), [&](const Saying& saying) {
-        return saying.producer.context().span == statement.context.span;
+        return saying.producer.context().span == signed_message.context.span;
     });
     if (it == sayings_.end()) return;
-    it->producer.set("size_bytes", static_cast<std::int64_t>(statement.envelope.size()));
+    it->producer.set("size_bytes", static_cast<std::int64_t>(signed_message.envelope.size()));
     recorder_->end(std::move(it->producer));
     // Of a death the verdict is passed after its announcement.
     if (it->cause == directory::Cause::confirmation && it->verdict.context().is_valid()) return;
@@ -91,8 +90,8 @@ OpenSpan Tracer::take_verdict(directory::Cause cause, const base::EndpointId& ab
     return verdict;
 }
 
-void Tracer::statement_came(const base::EndpointId& from, base::ByteView envelope, std::uint16_t hops,
-                            base::TimePoint now) {
+void Tracer::signed_message_came(const base::EndpointId& from, base::ByteView envelope, std::uint16_t hops,
+                                 base::TimePoint now) {
     if (!wants(spans::kAcceptChange)) return;
     const auto origin = wire::origin_of(envelope);
     if (!origin) return;
@@ -112,7 +111,7 @@ void Tracer::statement_came(const base::EndpointId& from, base::ByteView envelop
     span.set("hops", static_cast<std::int64_t>(hops)).set("size_bytes", static_cast<std::int64_t>(envelope.size()));
 }
 
-Tracer::Step Tracer::statement_accepted(const directory::Effects& effects) {
+Tracer::Step Tracer::signed_message_accepted(const directory::Effects& effects) {
     if (!arrival_) return Step();
     Arrival arrival = std::move(*arrival_);
     arrival_.reset();
@@ -125,7 +124,7 @@ Tracer::Step Tracer::statement_accepted(const directory::Effects& effects) {
     return push(std::move(arrival.span), arrival.remote);
 }
 
-void Tracer::statement_refused() {
+void Tracer::signed_message_refused() {
     if (!arrival_) return;
     recorder_->discard(std::move(arrival_->span));
     arrival_.reset();

@@ -58,7 +58,7 @@ protected:
     Tracer tracer_;
 };
 
-TEST_F(TracerTest, AStepWrapsWhatHappensWithin) {  // Rule 1.
+TEST_F(TracerTest, AStepWrapsWhatHappensWithin) {
     {
         const auto outer = tracer_.neighbor_up(topic_, peer_);
         clock_.now += 1000;
@@ -78,7 +78,7 @@ TEST_F(TracerTest, AStepWrapsWhatHappensWithin) {  // Rule 1.
     EXPECT_EQ(text(spans[1], "peer_node_type"), "broker");
 }
 
-TEST_F(TracerTest, AnEventBeginsWithItsInput) {  // Rule 2.
+TEST_F(TracerTest, AnEventBeginsWithItsInput) {
     {
         const Tracer::Moment moment(tracer_);
         clock_.now += 60'000;  // The check of a signature, say.
@@ -94,7 +94,7 @@ TEST_F(TracerTest, AnEventBeginsWithItsInput) {  // Rule 2.
     EXPECT_EQ(text(spans[0], "reason"), "evicted");
 }
 
-TEST_F(TracerTest, AJoinEndsAfterItsFirstNeighbourWasTakenIn) {  // Rule 3.
+TEST_F(TracerTest, AJoinEndsAfterItsFirstNeighbourWasTakenIn) {
     tracer_.join_asked(topic_, peer_, at(0s));
     EXPECT_NE(tracer_.joining(peer_), nullptr);
     EXPECT_EQ(tracer_.joining(other_), nullptr);
@@ -132,9 +132,9 @@ TEST_F(TracerTest, ARetryIsTheAttemptAfterTheWait) {
     EXPECT_EQ(text(spans[1], "reason"), "refused");
 }
 
-TEST_F(TracerTest, AnAccusationHoldsItsBroadcastAndADeathLinksToIt) {  // Rule 4.
+TEST_F(TracerTest, AnAccusationHoldsItsBroadcastAndADeathLinksToIt) {
     const directory::Accuser self{self_, wire::AccusationReason::silent, wire::AccusationPhase::suspected};
-    const auto context = tracer_.statement(directory::Cause::accusation, peer_);
+    const auto context = tracer_.signed_message(directory::Cause::accusation, peer_);
     EXPECT_TRUE(context.is_valid());
     EXPECT_EQ(context.sent_unix_ns, clock_.now);
     {
@@ -151,7 +151,7 @@ TEST_F(TracerTest, AnAccusationHoldsItsBroadcastAndADeathLinksToIt) {  // Rule 4
     EXPECT_EQ(text(spans[1], "accuser_id"), self_.hex());
     const auto accused = spans[1].id;
 
-    const auto confirmed = tracer_.statement(directory::Cause::confirmation, peer_);
+    const auto confirmed = tracer_.signed_message(directory::Cause::confirmation, peer_);
     tracer_.broadcast_done({{1}, directory::Cause::confirmation, confirmed});
     {
         const auto step = tracer_.died(peer_, {self});
@@ -165,8 +165,8 @@ TEST_F(TracerTest, AnAccusationHoldsItsBroadcastAndADeathLinksToIt) {  // Rule 4
     EXPECT_EQ(text(spans[1], "accused_by"), "mesh1.broker." + self_.short_hex(6) + " (silent)");
 }
 
-wire::Statement accusation_of(const base::SecretKey& accuser, const base::EndpointId& accused,
-                              const base::TraceContext& context) {
+wire::SignedMessage accusation_of(const base::SecretKey& accuser, const base::EndpointId& accused,
+                                  const base::TraceContext& context) {
     return wire::sign(accuser, wire::Accusation{1, "mesh1", accused, wire::Sequence{5}, {}, {}, context});
 }
 
@@ -178,15 +178,15 @@ base::TraceContext remote_context(std::uint64_t sent) {
 
 TEST_F(TracerTest, WhatIsAcceptedIsAChildOfItsAuthorsSpanAndWhatIsRefusedIsNotTold) {
     const auto context = remote_context(clock_.now + 10'000'000);  // The author's clock is ahead.
-    const auto statement = accusation_of(key(2), other_, context);
-    tracer_.statement_came(peer_, statement.envelope, 3, at(0s));
-    tracer_.statement_refused();
+    const auto signed_message = accusation_of(key(2), other_, context);
+    tracer_.signed_message_came(peer_, signed_message.envelope, 3, at(0s));
+    tracer_.signed_message_refused();
     EXPECT_TRUE(take().empty());
-    tracer_.statement_came(other_, statement.envelope, 3, at(0s));
+    tracer_.signed_message_came(other_, signed_message.envelope, 3, at(0s));
     {
-        const auto step = tracer_.statement_accepted({directory::SelfAccused{}});
+        const auto step = tracer_.signed_message_accepted({directory::SelfAccused{}});
         // The answer to it is a root on our own clock, with a link.
-        const auto answer = tracer_.statement(directory::Cause::urgent, self_);
+        const auto answer = tracer_.signed_message(directory::Cause::urgent, self_);
         EXPECT_EQ(answer.sent_unix_ns, clock_.now);
         tracer_.broadcast_done({{1}, directory::Cause::urgent, answer});
     }
@@ -204,11 +204,11 @@ TEST_F(TracerTest, WhatIsAcceptedIsAChildOfItsAuthorsSpanAndWhatIsRefusedIsNotTo
 }
 
 TEST_F(TracerTest, RefreshesAreNotToldAtInfo) {
-    EXPECT_FALSE(tracer_.statement(directory::Cause::refresh, self_).is_valid());
-    const auto statement = accusation_of(key(2), other_, {});
-    tracer_.statement_came(peer_, statement.envelope, 0, at(0s));
+    EXPECT_FALSE(tracer_.signed_message(directory::Cause::refresh, self_).is_valid());
+    const auto signed_message = accusation_of(key(2), other_, {});
+    tracer_.signed_message_came(peer_, signed_message.envelope, 0, at(0s));
     {
-        const auto step = tracer_.statement_accepted({directory::EntryUpdated{}});
+        const auto step = tracer_.signed_message_accepted({directory::EntryUpdated{}});
     }
     EXPECT_TRUE(take().empty());
 }
@@ -239,7 +239,7 @@ TEST_F(TracerTest, TablesAreBoundedAndEverythingEnds) {
         tracer_.seed_waits(id, 1, 1s, "x");
         tracer_.seed_tried(id);
         (void)tracer_.sync_opened(ExchangeId{i}, id, 1);
-        (void)tracer_.statement(directory::Cause::urgent, self_);
+        (void)tracer_.signed_message(directory::Cause::urgent, self_);
         tracer_.join_asked(base::TopicId{id.bytes}, id, at(0s));
         {
             const auto step = tracer_.suspected(id, {peer_, {}, {}});
@@ -252,13 +252,13 @@ TEST_F(TracerTest, TablesAreBoundedAndEverythingEnds) {
     EXPECT_GE(spans.size(), 3 * Tracer::kOpenMax);
 }
 
-TEST(TracerWithoutRecorder, SaysNothing) {  // Rule 5.
+TEST(TracerWithoutRecorder, SaysNothing) {
     Tracer tracer(nullptr, key(1).id(), {}, {});
     const auto step = tracer.neighbor_up({}, key(2).id());
     const auto more = tracer.suspected(key(2).id(), {});
     tracer.seed_waits(key(2).id(), 1, 1s, "x");
     tracer.join_asked({}, key(2).id(), {});
-    EXPECT_FALSE(tracer.statement(directory::Cause::first, key(1).id()).is_valid());
+    EXPECT_FALSE(tracer.signed_message(directory::Cause::first, key(1).id()).is_valid());
     EXPECT_EQ(tracer.joining(key(2).id()), nullptr);
 }
 

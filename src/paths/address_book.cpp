@@ -22,7 +22,7 @@ bool is_vouched(const std::array<std::optional<base::TimePoint>, kAddressSources
 
 }  // namespace
 
-// Rule 3. An absent success sorts after any success.
+// An absent success sorts after any success.
 bool AddressBook::better(const Candidate& a, const Candidate& b) const {
     if (a.last_success != b.last_success) {
         if (!a.last_success || !b.last_success) return a.last_success.has_value();
@@ -55,7 +55,6 @@ void AddressBook::learn(const base::EndpointId& id, std::span<const wire::Transp
     if (endpoint.addresses.empty()) drop(id);
 }
 
-// Rule 7.
 void AddressBook::forget_former_relays(Endpoint& endpoint, std::span<const wire::TransportAddr> now) {
     for (Address& known : endpoint.addresses) {
         const bool is_relay = std::holds_alternative<wire::RelayUrl>(known.addr);
@@ -92,7 +91,7 @@ std::vector<Candidate> AddressBook::candidates(const base::EndpointId& id, base:
     std::vector<Candidate> result;
     for (const Address& known : endpoint.addresses) {
         const auto* direct = std::get_if<base::SocketAddr>(&known.addr);
-        if (direct != nullptr && own_.is_here(*direct)) continue;  // Rule 5.
+        if (direct != nullptr && own_.is_here(*direct)) continue;
         result.push_back(rank(known, now));
     }
     add_on_this_machine(result);
@@ -117,7 +116,6 @@ bool AddressBook::vouches(AddressSource source, const base::EndpointId& id, base
            });
 }
 
-// Rule 4.
 void AddressBook::add_on_this_machine(std::vector<Candidate>& candidates) const {
     std::vector<Candidate> here;
     for (const Candidate& candidate : candidates) {
@@ -137,7 +135,7 @@ std::vector<base::SocketAddr> AddressBook::to_dial(const base::EndpointId& id, b
     std::vector<base::SocketAddr> result;
     const auto all = candidates(id, now);
     std::vector<wire::RelayUrl> relays;
-    for (const Candidate& candidate : all)  // Rule 7.
+    for (const Candidate& candidate : all)
         if (const auto* relay = std::get_if<wire::RelayUrl>(&candidate.addr)) relays.push_back(*relay);
     for (const wire::RelayUrl& relay : one_version_of(std::move(relays), family_))
         if (result.size() < kRelaysDialled) result.push_back(relays_.of({relay, id}));
@@ -192,7 +190,7 @@ Candidate AddressBook::rank(const Address& address, base::TimePoint now) {
     return Candidate{address.addr, source, address.last_success};
 }
 
-// Drops what nobody vouches for, unless that is all there is (rule 2), then the worst beyond the bound.
+// Drops what nobody vouches for, unless that is all there is, then the worst beyond the bound.
 void AddressBook::trim(Endpoint& endpoint, base::TimePoint now) {
     auto& addresses = endpoint.addresses;
     const auto vouched = [&](const Address& address) { return is_vouched(address.vouched_until, now); };

@@ -11,8 +11,8 @@
 //     incarnation of this node, for ever. Addresses for which nobody vouches any more are the last resort: they go when
 //     there is another one, and not before, since a peer without any address cannot be found again.
 //  3. Order of candidates: the most recent success first; then by source: observed, directory, ticket, former
-//     incarnation, peer data, hearsay; then the likeliest to lead there from this machine (likelihood.hpp); then by the
-//     address itself, so that every replay dials in the same order.
+//     incarnation, peer data, unverified; then the likeliest to lead there from this machine (likelihood.hpp); then by
+//     the address itself, so that every replay dials in the same order.
 //  4. Who was at an address of this machine is on this machine, as a rule. When the machine loses that address, such a
 //     peer is still at its port, so it is tried at loopback, too: the nodes of a laptop that moves to another network
 //     find each other although all addresses that they know of each other ended at once.
@@ -51,7 +51,7 @@ struct AddressBookConfig {
     base::Duration peer_data_lifetime = std::chrono::minutes(5);
     base::Duration observed_lifetime = std::chrono::hours(1);
     base::Duration directory_lifetime = std::chrono::hours(24);
-    base::Duration found_lifetime = std::chrono::minutes(1);  // Of hearsay: for one attempt (address_lookup.hpp).
+    base::Duration found_lifetime = std::chrono::minutes(1);  // Unverified: for one attempt (address_lookup.hpp).
 };
 
 struct Candidate {

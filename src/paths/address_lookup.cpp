@@ -83,7 +83,7 @@ std::optional<base::TimePoint> AddressLookup::awake_at(const Known& known) const
     return first;
 }
 
-// Rule 1; absent: not before something changes, or never.
+// Absent: not before something changes, or never.
 std::optional<base::TimePoint> AddressLookup::due(const Known& known) const {
     const auto awake = awake_at(known);
     if (!awake) return std::nullopt;

@@ -57,14 +57,14 @@ struct AddressLookupConfig {
     base::Duration settle = std::chrono::seconds(5);
     base::Duration retry_first = std::chrono::minutes(1);
     base::Duration retry_max = std::chrono::hours(4);
-    base::Duration ask_first = std::chrono::seconds(2);  // Between two questions for one node; doubles.
+    base::Duration ask_first = std::chrono::seconds(2);  // Between two challenges for one node; doubles.
     base::Duration ask_max = std::chrono::minutes(5);
 };
 
 // What this node knows of its mesh. Asked only when a hint is about to be tried.
 struct MeshView {
     std::function<bool(const base::EndpointId&)> is_member;
-    std::function<bool()> speaks;  // Rule 1: this node has the smallest id of all members.
+    std::function<bool()> speaks;  // This node has the smallest id of all members.
 };
 
 // All ways of finding are to look for this node.

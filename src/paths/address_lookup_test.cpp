@@ -93,7 +93,7 @@ TEST(AddressLookup, ARelayIsGivenTime) {
     EXPECT_EQ(f.lookup.next_deadline(), at(2s));
 }
 
-TEST(AddressLookup, QuestionsBecomeRare) {
+TEST(AddressLookup, ChallengesBecomeRare) {
     Finding f;
     f.lookup.want(id(3), at(0s));
     int asked = 0;

@@ -4,7 +4,7 @@
 // answers nobody and keeps no routing table, so nobody can fill anything here. Sans-IO.
 //
 // The search asks nodes that are ever closer to the target (by XOR of ids, as Kademlia has it): `parallel` at a time,
-// until the `closest` ones that live have answered. Addresses in answers are unverified: each gets one question, and
+// until the `closest` ones that live have answered. Addresses in answers are unverified: each gets one query, and
 // one item if it gave a token. A search asks queries_max nodes at most, whatever it is told.
 
 #include <cstdint>

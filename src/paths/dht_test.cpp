@@ -126,14 +126,14 @@ struct DhtTest : ::testing::Test {
     VirtualDht dht{100};
 };
 
-TEST_F(DhtTest, WhatWasStoredIsFoundWithFewQuestions) {
+TEST_F(DhtTest, WhatWasStoredIsFoundWithFewQueries) {
     EXPECT_EQ(store(packet(1)), 8U);
     EXPECT_EQ(dht.items.size(), 8U);
     dht.gets.clear();
     EXPECT_EQ(find(), std::vector{packet(1)});
     EXPECT_LE(dht.gets.size(), 12U);
-    for (const auto& [node, questions] : dht.gets)
-        EXPECT_EQ(questions, 1);
+    for (const auto& [node, queries] : dht.gets)
+        EXPECT_EQ(queries, 1);
 }
 
 TEST_F(DhtTest, DeadNodesAreLeftOut) {

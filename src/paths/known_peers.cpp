@@ -12,7 +12,6 @@ namespace {
 
 using Rank = std::array<std::uint8_t, 32>;
 
-// Rule 2.
 Rank rank_of(const base::EndpointId& self, const base::EndpointId& peer) {
     std::array<std::uint8_t, 64> both{};
     std::copy(self.bytes.begin(), self.bytes.end(), both.begin());

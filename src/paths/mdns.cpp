@@ -109,10 +109,9 @@ void Mdns::on_query(const wire::DnsMessage& query, base::TimePoint now) {
     const bool asks_mesh = asks_for(query, subtype_);
     const auto instance = wire::DnsName::under(base::base32_encode(self_.view()), grapevine_.name);
     if ((asks_mesh || asks_for(query, grapevine_.name)) && !is_known(query, instance)) asked(grapevine_, now);
-    if (asks_mesh && query_at_ && !asks_ids_) next_query(now);  // Rule 1.
+    if (asks_mesh && query_at_ && !asks_ids_) next_query(now);
 }
 
-// Rule 3.
 void Mdns::asked(Service& service, base::TimePoint now) {
     if (service.answer_at || addrs_.empty()) return;
     std::erase_if(service.heard, [&](const auto& entry) { return entry.second <= now; });

@@ -61,8 +61,8 @@ using MdnsEffects = std::vector<MdnsEffect>;
 
 struct MdnsCounters {
     std::uint64_t messages = 0, undecodable = 0;
-    std::uint64_t queries_sent = 0, answers_sent = 0, answers_withheld = 0;  // Rule 3.
-    std::uint64_t foreign_addresses = 0;                                     // Rule 5: answers without their sender.
+    std::uint64_t queries_sent = 0, answers_sent = 0, answers_withheld = 0;
+    std::uint64_t foreign_addresses = 0;  // Answers without their sender.
     friend bool operator==(const MdnsCounters&, const MdnsCounters&) = default;
 };
 
@@ -74,7 +74,7 @@ public:
 
     // What is published. Nothing: no question is answered.
     void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
-    enum class Search : std::uint8_t { nodes, splits };  // Rules 1 and 2.
+    enum class Search : std::uint8_t { nodes, splits };
     // Begins anew, with short intervals.
     void search(Search search, base::TimePoint now);
     void search_again(base::TimePoint now) { search(search_, now); }

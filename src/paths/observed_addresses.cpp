@@ -19,7 +19,6 @@ base::SocketAddr ip_of(base::SocketAddr addr) {
 
 constexpr base::EndpointId kSeenByRelay{};  // A relay proves no key.
 
-// Rule 1.
 bool is_inside(const base::SocketAddr& addr) {
     return addr.is_loopback() || is_private(addr);
 }
@@ -78,7 +77,7 @@ void ObservedAddresses::forget(const base::EndpointId& by) {
     observations_ = std::move(kept);
 }
 
-// Rule 1: words from outside before those from the own network, and among these the words of members.
+// Words from outside before those from the own network, and among these the words of members.
 std::vector<ObservedAddresses::Observation> ObservedAddresses::believed(base::IpFamily family) const {
     std::vector<Observation> words;
     for (const Observation& observation : observations_)

@@ -73,9 +73,9 @@ public:
     void clear() { observations_.clear(); }
 
     [[nodiscard]] NatMapping mapping(base::IpFamily family = base::IpFamily::v4) const;
-    // The IPv4 address that counts (rule 1), without port; absent: nobody has said any.
+    // The IPv4 address that counts, without port; absent: nobody has said any.
     [[nodiscard]] std::optional<base::SocketAddr> outer_ip() const;
-    // Rule 3. Without those that this machine has anyway.
+    // Without those that this machine has anyway.
     [[nodiscard]] std::vector<base::SocketAddr> to_announce() const;
     // The own ones as well: the peer may be in the same network. At most kPunchAddrsMax.
     [[nodiscard]] std::vector<base::SocketAddr> to_punch() const;

@@ -30,7 +30,7 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
     path->answered_at = path->proven_at = now;
     path->unanswered = 0;
     path->is_narrow = false;
-    // On the first way, QUIC finds out by itself what it carries.
+    // On the first path, QUIC finds out by itself what it carries.
     path->packet_max = std::max(path->packet_max, is_first ? kPacketMax : kPacketMin);
     if (is_first) {
         peer->active = route.remote;
@@ -78,7 +78,7 @@ PeerPaths::Path* PeerPaths::find(Peer& peer, const base::SocketAddr& remote) {
     return found == peer.paths.end() ? nullptr : &*found;
 }
 
-// Rule 11. References to other paths of the peer do not hold any more.
+// References to other paths of the peer do not hold any more.
 PeerPaths::Path* PeerPaths::add(Peer& peer, const Route& route) {
     if (peer.paths.size() >= config_.paths_max) {
         auto oldest = std::find_if(peer.paths.begin(), peer.paths.end(), [&](const Path& path) {
@@ -96,7 +96,6 @@ PeerPaths::Path* PeerPaths::add(Peer& peer, const Route& route) {
     return &peer.paths.back();
 }
 
-// Rule 7.
 bool PeerPaths::may_send_unverified(base::SocketAddr to, base::TimePoint now) {
     to.port = 0;
     if (to.family == base::IpFamily::v6) std::fill(to.ip.begin() + 8, to.ip.end(), std::uint8_t{0});
@@ -114,7 +113,7 @@ bool PeerPaths::may_send_unverified(base::SocketAddr to, base::TimePoint now) {
 void PeerPaths::ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     const bool is_unverified = !path.answered_at && !is_relayed(path.route.remote) && path.route.remote != peer.active;
     const auto may_ask = [&] {
-        return path.unanswered < kUnverifiedQuestions && !peer.unverified.empty(config_.unverified_of_peer, now) &&
+        return path.unanswered < kUnverifiedChallenges && !peer.unverified.empty(config_.unverified_of_peer, now) &&
                may_send_unverified(path.route.remote, now) && peer.unverified.take(config_.unverified_of_peer, now);
     };
     if (is_unverified && !may_ask()) {
@@ -122,23 +121,23 @@ void PeerPaths::ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& ou
         path.again_at.reset();
         return;
     }
-    if (!peer.speaks && peer.deaf++ >= kDeafQuestions) {  // Rule 9.
+    if (!peer.speaks && peer.deaf++ >= kDeafChallenges) {
         path.again_at.reset();
         return;
     }
-    ++counters_.questions_sent;
+    ++counters_.challenges_sent;
     ++path.unanswered;
-    if (!path.question) path.question = Question{rng_.next(), now};
+    if (!path.challenge) path.challenge = Challenge{rng_.next(), now};
     path.asked_at = now;
-    const auto offset = static_cast<std::uint64_t>((now - path.question->at).count());
+    const auto offset = static_cast<std::uint64_t>((now - path.challenge->at).count());
     path.again_at = now + std::max(config_.again, 2 * path.rtt);
-    const wire::PathProbe probe{wire::ProbeKind::question, path.question->nonce + offset, {}};
+    const wire::PathProbe probe{wire::ProbeKind::challenge, path.challenge->nonce + offset, {}};
     out.push_back(SendProbe{path.route, wire::encode(probe, peer.sessions.back().keys.ours)});
 }
 
 void PeerPaths::ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out) {
     path.again_at.reset();
-    if (path.question && path.unanswered < kUnverifiedQuestions) ask(peer, path, now, out);
+    if (path.challenge && path.unanswered < kUnverifiedChallenges) ask(peer, path, now, out);
 }
 
 base::Duration PeerPaths::patience(Peer& peer) const {
@@ -149,12 +148,11 @@ base::Duration PeerPaths::patience(Peer& peer) const {
     return std::clamp(rtt * 3 / 2, config_.patience_min, config_.patience_max);
 }
 
-// Rule 3.
 void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
     if (!peer.doubted_at) peer.doubted_at = now;
     if (!peer.decide_at) peer.decide_at = now + patience(peer);
     const auto verify = [&](Path& path, std::size_t copies) {
-        if (path.question && now - *path.asked_at < std::max(config_.again, 2 * path.rtt)) return;
+        if (path.challenge && now - *path.asked_at < std::max(config_.again, 2 * path.rtt)) return;
         path.unanswered = 0;
         const std::size_t before = out.size();
         ask(peer, path, now, out);
@@ -168,12 +166,12 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
 void PeerPaths::on_quiet(const base::EndpointId& id, base::TimePoint now, PathEffects& out) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
-    // A way that has just answered is slow, not broken.
+    // A path that has just answered is slow, not broken.
     const Path* active = find(*peer, peer->active);
     if (active != nullptr && active->answered_at && now - *active->answered_at < active->rtt) return;
     const bool is_new = !peer->doubted_at;
     doubt(*peer, now, out);
-    if (is_new && (peer->speaks || peer->deaf < kDeafQuestions)) out.push_back(SeekPaths{id});
+    if (is_new && (peer->speaks || peer->deaf < kDeafChallenges)) out.push_back(SeekPaths{id});
     schedule(id, *peer);
 }
 
@@ -211,11 +209,11 @@ void PeerPaths::ask_active(const base::EndpointId& id, base::TimePoint now, Path
     }
 }
 
-std::optional<base::Bytes> PeerPaths::open_question(const base::EndpointId& id, OpenUse use) {
+std::optional<base::Bytes> PeerPaths::open_challenge(const base::EndpointId& id, OpenUse use) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return std::nullopt;
-    peer->open = OpenQuestion{rng_.next(), use};
-    return wire::encode({wire::ProbeKind::question, peer->open->nonce, {}}, peer->sessions.back().keys.ours);
+    peer->open = OpenChallenge{rng_.next(), use};
+    return wire::encode({wire::ProbeKind::challenge, peer->open->nonce, {}}, peer->sessions.back().keys.ours);
 }
 
 void PeerPaths::on_port_closed(const base::EndpointId& id, std::uint16_t port) {
@@ -239,7 +237,7 @@ void PeerPaths::open_nats(std::span<const base::SocketAddr> addrs, base::TimePoi
 
 void PeerPaths::open_first_router(const Route& route, base::TimePoint now, PathEffects& out) {
     if (can_be_a_node(route.remote) && !is_relayed(route.remote) && may_send_unverified(route.remote, now))
-        out.insert(out.end(), kUnverifiedQuestions, SendProbe{route, wire::empty_path_probe(), kFirstRouterOnly});
+        out.insert(out.end(), kUnverifiedChallenges, SendProbe{route, wire::empty_path_probe(), kFirstRouterOnly});
 }
 
 void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
@@ -279,10 +277,9 @@ std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::
         return std::nullopt;
     }
     const Path* active = find(peer, peer.active);
-    if (!std::exchange(peer.speaks, true) && active != nullptr)  // Rule 1.
-        out.push_back(use(id, *active));
-    if (probe->kind == wire::ProbeKind::question)
-        on_question(peer, *keys, from, *probe, datagram.size(), port, now, out);
+    if (!std::exchange(peer.speaks, true) && active != nullptr) out.push_back(use(id, *active));
+    if (probe->kind == wire::ProbeKind::challenge)
+        on_challenge(peer, *keys, from, *probe, datagram.size(), port, now, out);
     else if (peer.open && peer.open->nonce == probe->nonce)
         on_open_answer(id, peer, from, *probe, now, out);
     else
@@ -291,9 +288,9 @@ std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::
     return id;
 }
 
-void PeerPaths::on_question(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe,
-                            std::size_t bytes, PortUse port, base::TimePoint now, PathEffects& out) {
-    ++counters_.questions_received;
+void PeerPaths::on_challenge(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe,
+                             std::size_t bytes, PortUse port, base::TimePoint now, PathEffects& out) {
+    ++counters_.challenges_received;
     const auto seen_at = is_relayed(from.remote) ? std::nullopt : std::optional(from.remote);
     out.push_back(
         SendProbe{from, wire::encode(wire::PathProbe{wire::ProbeKind::answer, probe.nonce, seen_at}, keys.keys.ours)});
@@ -302,21 +299,21 @@ void PeerPaths::on_question(Peer& peer, const Keys& keys, const Route& from, con
     if (path == nullptr) path = add(peer, from);
     if (path->is_narrow && bytes < kPacketMin) return;  // Or each side's measurement would begin the other's, for ever.
     const bool is_other = port == PortUse::side && path->route.local.port != from.local.port;
-    // A way that has just answered is not asked again: else each question would cause the next, on a long round trip.
-    const base::Duration lately = std::max(path->question ? config_.again : config_.seek_first, 2 * path->rtt);
+    // A path that has just answered is not asked again: else each challenge would cause the next, on a long round trip.
+    const base::Duration lately = std::max(path->challenge ? config_.again : config_.seek_first, 2 * path->rtt);
     const bool was_asked = !is_other && path->asked_at && now - *path->asked_at < lately;
     path->route.local = from.local;
     if (!was_asked) {
         path->unanswered = 0;
         ask(peer, *path, now, out);
     }
-    const Path* active = find(peer, peer.active);  // Rule 4.
+    const Path* active = find(peer, peer.active);
     const bool was_verified = active != nullptr && active->asked_at &&
                               now - *active->asked_at < std::max(config_.seek_first, 2 * active->rtt);
     if (!peer.doubted_at && !was_verified) doubt(peer, now, out);
 }
 
-// Rule 10. When it was asked is not known, so this measures nothing.
+// When it was asked is not known, so this measures nothing.
 void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                                base::TimePoint now, PathEffects& out) {
     ++counters_.answers_received;
@@ -334,19 +331,19 @@ void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& f
                           PortUse port, base::TimePoint now, PathEffects& out) {
     Path* path = find(peer, from.remote);
     if (path != nullptr && take_size(id, peer, *path, probe.nonce, now, out)) return;
-    const bool is_open = path != nullptr && path->question;
-    const base::Duration offset(static_cast<base::Duration::rep>(is_open ? probe.nonce - path->question->nonce : 0));
-    if (!is_open || offset < base::Duration{} || offset > *path->asked_at - path->question->at) {
+    const bool is_open = path != nullptr && path->challenge;
+    const base::Duration offset(static_cast<base::Duration::rep>(is_open ? probe.nonce - path->challenge->nonce : 0));
+    if (!is_open || offset < base::Duration{} || offset > *path->asked_at - path->challenge->at) {
         ++counters_.dropped_late;
         return;
     }
     ++counters_.answers_received;
-    path->proven_at = path->question->at + offset;
+    path->proven_at = path->challenge->at + offset;
     const base::Duration rtt = now - path->proven_at;
     const bool is_from_elsewhere = path->route.local != from.local;
     path->rtt = path->rtt == base::Duration{} ? rtt : (path->rtt + rtt) / 2;
     path->answered_at = now;
-    path->question.reset();
+    path->challenge.reset();
     path->again_at.reset();
     path->unanswered = 0;
     path->route.local = from.local;
@@ -365,7 +362,6 @@ void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& f
     if (!is_active) consider(id, peer, *path, now, out);
 }
 
-// Rule 5.
 bool PeerPaths::is_better(const Path& path, const Path& than) const {
     if (path.packet_max == 0 || than.is_narrow) return path.packet_max > 0;
     const bool relayed = is_relayed(path.route.remote);
@@ -405,7 +401,7 @@ void PeerPaths::decide(const base::EndpointId& id, Peer& peer, base::TimePoint n
 void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause cause, base::TimePoint now,
                      PathEffects& out) {
     ++counters_.moved;
-    // From now on QUIC measures the other way (rule 8).
+    // From now on QUIC measures the other path.
     Path* before = find(peer, peer.active);
     if (before != nullptr && !is_relayed(peer.active)) before->packet_max = 0;
     const bool was_lost = cause == PathCause::lost && peer.doubted_at;
@@ -415,7 +411,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
         from->answered_at.reset();
         from->rtt = {};
     }
-    if (!is_relayed(peer.active) && is_relayed(to.route.remote)) {  // Rule 5.
+    if (!is_relayed(peer.active) && is_relayed(to.route.remote)) {
         const bool was_steady = now - peer.moved_at >= config_.steady_after;
         peer.damping =
             was_steady ? base::Duration{} : std::clamp(4 * peer.damping, config_.seek_first, config_.seek_max);
@@ -427,7 +423,7 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
     peer.doubted_at.reset();
     peer.decide_at.reset();
     peer.seek_at.reset();
-    if (is_relayed(peer.active)) {  // Rule 6.
+    if (is_relayed(peer.active)) {
         peer.seek_wait = config_.seek_first;
         peer.seek_at = now + std::max(peer.seek_wait, peer.damping);
     }
@@ -447,7 +443,7 @@ void PeerPaths::ask_observers(base::TimePoint now, PathEffects& out) {
     std::size_t asked = 0;
     for (auto& [id, peer] : peers_) {
         Path* path = is_relayed(peer.active) ? nullptr : find(peer, peer.active);
-        if (path == nullptr || peer.doubted_at || (!peer.speaks && peer.deaf >= kDeafQuestions)) continue;
+        if (path == nullptr || peer.doubted_at || (!peer.speaks && peer.deaf >= kDeafChallenges)) continue;
         ask(peer, *path, now, out);
         schedule(id, peer);
         if (++asked == kObserversAsked) return;
@@ -462,7 +458,7 @@ void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
             if (path.again_at && *path.again_at <= now) ask_again(peer, path, now, out);
         if (peer.decide_at && *peer.decide_at <= now) decide(id, peer, now, out);
         if (peer.seek_at && *peer.seek_at <= now) {
-            // Rule 9. The ways that are sought may all be closed: that says nothing of the peer.
+            // The paths that are sought may all be closed: that says nothing of the peer.
             Path* active = peer.speaks ? nullptr : find(peer, peer.active);
             if (active != nullptr) ask(peer, *active, now, out);
             const bool is_open = std::ranges::any_of(peer.paths, [&](const Path& path) {
@@ -471,7 +467,7 @@ void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
             const bool is_repeated = peer.seek_wait > config_.seek_first && !is_open;
             peer.seek_wait = std::min(peer.seek_wait * 2, config_.seek_max);
             peer.seek_at = now + peer.seek_wait;
-            if (!peer.speaks && peer.deaf >= kDeafQuestions)
+            if (!peer.speaks && peer.deaf >= kDeafChallenges)
                 peer.seek_at.reset();
             else
                 out.push_back(SeekPaths{id, true, is_repeated});

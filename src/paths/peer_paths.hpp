@@ -1,21 +1,22 @@
 #pragma once
 
-// By which way the datagrams to each connected peer leave. A peer has several ways at once: direct addresses, and
+// By which path the datagrams to each connected peer leave. A peer has several paths at once: direct addresses, and
 // relays (relay_addrs.hpp). QUIC knows nothing of it: whoever drives this tells its connections where to send.
 //
-// A way is proven by a probe (wire/path_probe.hpp): a question to which the peer answers. Probes are authentic, because
-// their keys come from a connection with the peer, and a nonce shows that the answer came over the way that was asked.
+// A path is proven by a probe (wire/path_probe.hpp): a challenge to which the peer answers. Probes are authentic,
+// because their keys come from a connection with the peer, and a nonce shows that the answer came over the path that
+// was asked.
 //
 // Rules
-//  1. Each side chooses its own way: a path is good where what we send arrives. One way is active, the rest are spare.
-//     From its first probe on, all connections with a peer are steered, so that they take packets from wherever it
-//     sends.
+//  1. Each side chooses its own path: a path is good where what we send arrives. One path is active, the rest are
+//     spare. From its first probe on, all connections with a peer are steered, so that they take packets from wherever
+//     it sends.
 //  2. Nothing is sent while all is well. The active path is measured by the traffic that it carries, and a relay is
 //     kept open by its own connection.
 //  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), the active path is in doubt: it
 //     and the spare ones are asked, it first. If it does not answer within 1.5 round trips (between patience_min and
 //     patience_max), the best one that has answered takes its place.
-//  4. A question over another way says that the peer itself may be in doubt, so we verify ours as well. Without that,
+//  4. A challenge over another path says that the peer itself may be in doubt, so we verify ours as well. Without that,
 //     only one direction of a broken path would heal at once.
 //  5. A direct path beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
 //     direct path that fails within steady_after is probably poor under load, which probes do not show. Then the relay
@@ -26,22 +27,22 @@
 //     asked each time where they see us, since a router does not tell when it gets another address. So they are where a
 //     direct path is lost and no other one answers.
 //  7. An address that has never answered is unverified, which may name a third party: each time somebody names it, it
-//     gets kUnverifiedQuestions, and all such addresses of one IP address, or of one IPv6 network (/64), together no
-//     more than config.hearsay allows, whoever names them. No peer causes more than config.unverified_of_peer allows,
-//     whatever it names. In a hole punch two suffice: the first opens our NAT, and the peer's
+//     gets kUnverifiedChallenges, and all such addresses of one IP address, or of one IPv6 network (/64), together no
+//     more than config.unverified allows, whoever names them. No peer causes more than config.unverified_of_peer
+//     allows, whatever it names. In a hole punch two suffice: the first opens our NAT, and the peer's
 //     then comes in.
 //  8. A direct path is used only with packets of a size that it was shown to carry (RFC 8899). It is measured before it
-//     is first used, and again after each doubt, at most once in seek_first: a large question is sent, and a small one
+//     is first used, and again after each doubt, at most once in seek_first: a large challenge is sent, and a small one
 //     behind it. If only the small one is answered, the next smaller size is tried, so no timer has to guess how slow
-//     the link is. A way that does not carry kPacketMin is *narrow*, and any other one is better.
-//  9. A peer that never answered or asked is of an older release, or of another program: after kDeafQuestions nothing
+//     the link is. A path that does not carry kPacketMin is *narrow*, and any other one is better.
+//  9. A peer that never answered or asked is of an older release, or of another program: after kDeafChallenges nothing
 //     more is asked.
-// 10. An open question may go out by many routes at once, since nobody knows which one leads to the peer
-//     (port_guessing.hpp). By whichever the answer comes, that is a way.
-// 11. Bounds: peers_max peers, of which a further one is refused, and uses the way by which it came; paths_max ways of
-//     one peer, where the oldest that never answered makes room.
-// 12. Anybody may knock: a question with a key that is no secret, whose answer is shorter and says nothing. Who answers
-//     a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
+// 10. An open challenge may go out by many routes at once, since nobody knows which one leads to the peer
+//     (port_guessing.hpp). By whichever the answer comes, that is a path.
+// 11. Bounds: peers_max peers, of which a further one is refused, and uses the path by which it came; paths_max paths
+//     of one peer, where the oldest that never answered makes room.
+// 12. Anybody may knock: a challenge with a key that is no secret, whose answer is shorter and says nothing. Who
+//     answers a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
 
 #include <array>
 #include <cstddef>
@@ -66,9 +67,9 @@ namespace grapevine::paths {
 
 inline constexpr std::size_t kPacketMin = 1200;  // What QUIC demands of every path (RFC 9000 section 14).
 inline constexpr std::size_t kPacketMax = wire::kProbeBytesMax;
-inline constexpr std::uint8_t kUnverifiedQuestions = 2;
-inline constexpr std::uint32_t kDeafQuestions = 48;
-// Datagrams with one question to a way in doubt: if a fifth of all is lost, one of sixty good ways is left in vain.
+inline constexpr std::uint8_t kUnverifiedChallenges = 2;
+inline constexpr std::uint32_t kDeafChallenges = 48;
+// Datagrams with one challenge to a path in doubt: if a fifth of all is lost, one of sixty good paths is left in vain.
 inline constexpr std::size_t kDoubtCopies = 4;
 inline constexpr std::size_t kObserversAsked = 2;
 inline constexpr base::RateLimit kKnocksAnswered{20, 20};
@@ -78,12 +79,12 @@ inline constexpr std::uint8_t kFirstRouterOnly = 2;
 // Of the UDP port at which a datagram came in.
 enum class PortUse : std::uint8_t {
     own,   // This node listens there.
-    side,  // Opened for one peer: it is part of the way.
-    lent,  // Opened for a peer that wants to know how it is seen there: its questions are answered, and no more.
+    side,  // Opened for one peer: it is part of the path.
+    lent,  // Opened for a peer that wants to know how it is seen there: its challenges are answered, and no more.
 };
-// What the answer to an open question is to tell.
+// What the answer to an open challenge is to tell.
 enum class OpenUse : std::uint8_t {
-    way,   // By which way the peer is reached.
+    path,  // By which path the peer is reached.
     view,  // Where the peer sees this node from another port than that of its connections.
 };
 
@@ -94,7 +95,7 @@ struct PeerPathsConfig {
     // What one peer may cause: two hole punches at once, each with paths_max / 2 addresses, and one every few seconds.
     base::RateLimit unverified_of_peer{10, 60};
     std::size_t unverified_ips_max = 1024;  // Whose budget is known. The fullest one is forgotten first.
-    base::Duration again = std::chrono::milliseconds(150);  // Until a question is repeated.
+    base::Duration again = std::chrono::milliseconds(150);  // Until a challenge is repeated.
     base::Duration patience_min = std::chrono::milliseconds(20);
     base::Duration patience_max = std::chrono::milliseconds(300);
     base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // As iroh's.
@@ -135,7 +136,7 @@ struct PathChanged {
     base::EndpointId peer;
     base::SocketAddr from, to;
     PathCause cause = PathCause::better;
-    base::Duration silence{};  // Of the way that was lost, since it was in doubt.
+    base::Duration silence{};  // Of the path that was lost, since it was in doubt.
     friend bool operator==(const PathChanged&, const PathChanged&) = default;
 };
 // Where the peer sees this node's own port, by the active path or as OpenUse::view asked. Other paths can have other
@@ -143,7 +144,7 @@ struct PathChanged {
 struct SeenAt {
     base::EndpointId by;
     base::SocketAddr address;
-    OpenUse asked = OpenUse::way;
+    OpenUse asked = OpenUse::path;
     friend bool operator==(const SeenAt&, const SeenAt&) = default;
 };
 struct KnockAnswered {
@@ -164,7 +165,7 @@ struct PathRow {
 };
 
 struct PeerPathsCounters {
-    std::uint64_t questions_sent = 0, questions_received = 0, answers_received = 0;
+    std::uint64_t challenges_sent = 0, challenges_received = 0, answers_received = 0;
     std::uint64_t moved = 0, lost = 0;
     std::uint64_t refused_full = 0, refused_unverified = 0;
     std::uint64_t dropped_stranger = 0, dropped_forged = 0, dropped_late = 0;
@@ -178,7 +179,7 @@ public:
     PeerPaths(const PeerPathsConfig& config, base::Rng& rng)
         : config_(config), rng_(rng), peers_(config.peers_max), unverified_(config.unverified_ips_max) {}
 
-    // A handshake over `route` is complete, so that way is proven.
+    // A handshake over `route` is complete, so that path is proven.
     void on_connected(Session session, const base::EndpointId& peer, const wire::ProbeKeys& keys, const Route& route,
                       base::TimePoint now, PathEffects& out);
     // The peer, if this was its last connection.
@@ -187,28 +188,28 @@ public:
     void on_moved(const base::EndpointId& peer, const Route& route);
     // The transport waits in vain for an acknowledgement of the peer.
     void on_quiet(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
-    // Somebody who is not connected waits there: an empty datagram to each, within the bounds of rule 7, makes the NATs
-    // in front of us take what comes from there for an answer.
+    // Somebody who is not connected waits there: an empty datagram to each, within the budget for unverified addresses,
+    // makes the NATs in front of us take what comes from there for an answer.
     void open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out);
-    // The same from a port of ours, for the first router alone (port_guessing.hpp, rule 7).
+    // The same from a port of ours, for the first router alone.
     void open_first_router(const Route& route, base::TimePoint now, PathEffects& out);
-    // Rule 12, within the bounds of rule 7. KnockAnswered may follow.
+    // Sends a probe there, within the budget for unverified addresses. KnockAnswered may follow.
     void knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out);
-    // This node can be reached elsewhere than before (rule 6).
+    // This node can be reached elsewhere than before.
     void on_own_address(base::TimePoint now);
     // Addresses that may lead to a connected peer. Those that stand for a relay are of this node's own making.
     void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
                  PathEffects& out);
     void suggest(const base::EndpointId& peer, const Route& route, base::TimePoint now, PathEffects& out);
-    // Asks the active path alone. And when the last question was sent that it has answered.
+    // Asks the active path alone. And when the last challenge was sent that it has answered.
     void ask_active(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
     [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
-    // Rule 10. Absent: the peer is not connected. The next one takes the place of this one.
-    [[nodiscard]] std::optional<base::Bytes> open_question(const base::EndpointId& peer, OpenUse use);
-    // Whether a way by this port of ours works, or did when it was used last.
+    // Absent: the peer is not connected. The next one takes the place of this one.
+    [[nodiscard]] std::optional<base::Bytes> open_challenge(const base::EndpointId& peer, OpenUse use);
+    // Whether a path by this port of ours works, or did when it was used last.
     [[nodiscard]] bool uses_port(const base::EndpointId& peer, std::uint16_t port) const;
     void on_port_closed(const base::EndpointId& peer, std::uint16_t port);
-    // This machine has other addresses than before: every way is in doubt.
+    // This machine has other addresses than before: every path is in doubt.
     void on_network_changed(base::TimePoint now, PathEffects& out);
     // A datagram that is_path_probe(). Returns whose it is, if it is authentic.
     std::optional<base::EndpointId> on_datagram(const Route& from, base::ByteView datagram, base::TimePoint now,
@@ -220,7 +221,7 @@ public:
     // Absent: there is no connection with it.
     [[nodiscard]] std::optional<base::SocketAddr> active(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<PathRow> rows(const base::EndpointId& peer) const;
-    // Rule 5: the relay is kept because a direct path has failed repeatedly.
+    // The relay is kept because a direct path has failed repeatedly.
     [[nodiscard]] bool is_damped(const base::EndpointId& peer, base::TimePoint now) const;
     // Whether it knows probes: it has sent one.
     [[nodiscard]] bool speaks(const base::EndpointId& peer) const;
@@ -230,19 +231,19 @@ public:
 private:
     // When it is repeated, the time since `at` is added to its nonce. So an answer counts however long it waited in the
     // queue of a slow link, and tells its own round trip.
-    struct Question {
+    struct Challenge {
         std::uint64_t nonce = 0;
         base::TimePoint at;
     };
-    // Rule 8. The nonce of a large question is `nonce` plus its size, so that a late answer tells its size, too.
+    // The nonce of a large challenge is `nonce` plus its size, so that a late answer tells its size, too.
     struct Measurement {
         std::uint64_t nonce = 0;
         std::optional<std::size_t> step;  // Which size is being tried.
         base::TimePoint at;               // When that was sent.
     };
-    struct OpenQuestion {
+    struct OpenChallenge {
         std::uint64_t nonce = 0;
-        OpenUse use = OpenUse::way;
+        OpenUse use = OpenUse::path;
     };
     struct Path {
         Route route;
@@ -251,8 +252,8 @@ private:
         bool is_narrow = false;
         base::Duration rtt{};
         std::optional<base::TimePoint> answered_at;
-        base::TimePoint proven_at;         // When the question was sent that was answered last.
-        std::optional<Question> question;  // While it is open.
+        base::TimePoint proven_at;           // When the challenge was sent that was answered last.
+        std::optional<Challenge> challenge;  // While it is open.
         std::optional<base::TimePoint> asked_at;
         std::optional<base::TimePoint> again_at;
         std::uint8_t unanswered = 0;
@@ -270,10 +271,10 @@ private:
         std::optional<base::TimePoint> seek_at;
         base::Duration seek_wait{};
         base::TimePoint moved_at;
-        base::Duration damping{};  // Rule 5: for so long after moved_at, a relay is not left for a better path.
-        std::optional<OpenQuestion> open;
-        base::TokenBucket unverified;        // Rule 7.
-        std::uint32_t deaf = 0;              // Questions before it ever said something.
+        base::Duration damping{};  // For so long after moved_at, a relay is not left for a better path.
+        std::optional<OpenChallenge> open;
+        base::TokenBucket unverified;
+        std::uint32_t deaf = 0;              // Challenges before it ever said something.
         bool speaks = false;                 // It did.
         std::optional<base::TimePoint> due;  // Its entry in due_.
     };
@@ -288,8 +289,8 @@ private:
     [[nodiscard]] bool may_send_unverified(base::SocketAddr to, base::TimePoint now);
     void ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
     void doubt(Peer& peer, base::TimePoint now, PathEffects& out);
-    void on_question(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe, std::size_t bytes,
-                     PortUse port, base::TimePoint now, PathEffects& out);
+    void on_challenge(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe, std::size_t bytes,
+                      PortUse port, base::TimePoint now, PathEffects& out);
     void on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                         base::TimePoint now, PathEffects& out);
     void on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,

@@ -1,4 +1,4 @@
-// How large a packet a way carries: rules 8 and 12 of peer_paths.hpp.
+// How large a packet a path carries.
 
 #include <algorithm>
 #include <array>
@@ -11,7 +11,7 @@ namespace grapevine::paths {
 namespace {
 
 // Of Ethernet, of a tunnel or PPPoE on it, and of a tunnel within a tunnel. The last one is tried three times (RFC 8899
-// section 5.1.2), because a mistake there costs the way.
+// section 5.1.2), because a mistake there costs the path.
 constexpr std::array<std::size_t, 6> kSizes{kPacketMax, 1392, 1280, kPacketMin, kPacketMin, kPacketMin};
 
 }  // namespace
@@ -24,16 +24,16 @@ void PeerPaths::measure(Peer& peer, Path& path, base::TimePoint now, PathEffects
 }
 
 void PeerPaths::try_size(Peer& peer, Path& path, std::size_t step, base::TimePoint now, PathEffects& out) {
-    ++counters_.questions_sent;
+    ++counters_.challenges_sent;
     path.measurement->step = step;
     path.measurement->at = now;
-    const wire::PathProbe probe{wire::ProbeKind::question, path.measurement->nonce + kSizes[step], {}};
+    const wire::PathProbe probe{wire::ProbeKind::challenge, path.measurement->nonce + kSizes[step], {}};
     out.push_back(SendProbe{path.route, wire::encode(probe, peer.sessions.back().keys.ours, kSizes[step])});
-    path.question.reset();  // Answers to earlier ones say nothing of this size.
+    path.challenge.reset();  // Answers to earlier ones say nothing of this size.
     ask(peer, path, now, out);
 }
 
-// A small question was answered, and the large one in front of it was not.
+// A small challenge was answered, and the large one in front of it was not.
 void PeerPaths::on_too_large(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now,
                              PathEffects& out) {
     const std::size_t step = *path.measurement->step;
@@ -51,7 +51,7 @@ void PeerPaths::on_too_large(const base::EndpointId& id, Peer& peer, Path& path,
     out.push_back(SeekPaths{id});
 }
 
-// False: the answer is to no large question.
+// False: the answer is to no large challenge.
 bool PeerPaths::take_size(const base::EndpointId& id, Peer& peer, Path& path, std::uint64_t nonce, base::TimePoint now,
                           PathEffects& out) {
     if (!path.measurement || std::ranges::count(kSizes, nonce - path.measurement->nonce) == 0) return false;
@@ -74,15 +74,15 @@ void PeerPaths::knock(const base::SocketAddr& remote, base::TimePoint now, PathE
     if (is_relayed(remote) || !may_send_unverified(remote, now)) return;
     if (!knock_nonce_) knock_nonce_ = rng_.next();
     out.push_back(
-        SendProbe{{{}, remote}, wire::encode({wire::ProbeKind::question, *knock_nonce_, {}}, wire::ProbeKey{})});
+        SendProbe{{{}, remote}, wire::encode({wire::ProbeKind::challenge, *knock_nonce_, {}}, wire::ProbeKey{})});
 }
 
 void PeerPaths::on_knock(const Route& from, base::ByteView datagram, base::TimePoint now, PathEffects& out) {
     const auto probe = wire::decode_path_probe(datagram, wire::ProbeKey{});
-    const bool is_question = probe && probe->kind == wire::ProbeKind::question;
-    if (is_question && knocks_answered_.take(kKnocksAnswered, now))
+    const bool is_challenge = probe && probe->kind == wire::ProbeKind::challenge;
+    if (is_challenge && knocks_answered_.take(kKnocksAnswered, now))
         out.push_back(SendProbe{from, wire::encode({wire::ProbeKind::answer, probe->nonce, {}}, wire::ProbeKey{})});
-    else if (probe && !is_question && probe->nonce == knock_nonce_)
+    else if (probe && !is_challenge && probe->nonce == knock_nonce_)
         out.push_back(KnockAnswered{from.remote});
     else
         ++counters_.dropped_stranger;

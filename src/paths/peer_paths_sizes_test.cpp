@@ -5,7 +5,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST_F(PeerPathsTest, AWayThatCarriesLessIsUsedWithWhatItCarries) {  // Rule 8.
+TEST_F(PeerPathsTest, APathThatCarriesLessIsUsedWithWhatItCarries) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     answer(at(2));
@@ -19,7 +19,7 @@ TEST_F(PeerPathsTest, AWayThatCarriesLessIsUsedWithWhatItCarries) {  // Rule 8.
     EXPECT_EQ(carried, 1392U);
 }
 
-TEST_F(PeerPathsTest, AWayThatIsUsedAgainIsMeasuredAgain) {  // Rule 8.
+TEST_F(PeerPathsTest, APathThatIsUsedAgainIsMeasuredAgain) {
     connect(at(2));
     ask_from(at(2));
     paths_.on_quiet(kPeer, now_, out_);
@@ -36,7 +36,7 @@ TEST_F(PeerPathsTest, AWayThatIsUsedAgainIsMeasuredAgain) {  // Rule 8.
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, 1280}}));
 }
 
-TEST_F(PeerPathsTest, ANarrowWayDoesNotReplaceTheRelay) {  // Rule 8.
+TEST_F(PeerPathsTest, ANarrowPathDoesNotReplaceTheRelay) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     answer_all(at(2), 1152);
@@ -44,7 +44,7 @@ TEST_F(PeerPathsTest, ANarrowWayDoesNotReplaceTheRelay) {  // Rule 8.
     EXPECT_TRUE(paths_.rows(kPeer).back().is_narrow);
 }
 
-TEST_F(PeerPathsTest, AWayInUseIsFollowedWhenItShrinksAndWhenItGrows) {  // Rule 8.
+TEST_F(PeerPathsTest, APathInUseIsFollowedWhenItShrinksAndWhenItGrows) {
     connect(at(2));
     for (const std::size_t size : {1392U, 1200U, 1452U}) {
         paths_.on_quiet(kPeer, now_ += 2s, out_);
@@ -58,7 +58,7 @@ TEST_F(PeerPathsTest, AWayInUseIsFollowedWhenItShrinksAndWhenItGrows) {  // Rule
     EXPECT_EQ(take<PathChanged>().at(0).cause, PathCause::narrow);
 }
 
-TEST_F(PeerPathsTest, AKnockGetsAShorterAnswerButNotEveryOne) {  // Rule 12.
+TEST_F(PeerPathsTest, AKnockGetsAShorterAnswerButNotEveryOne) {
     paths_.knock(at(2), now_, out_);
     const base::Bytes knock = take<SendProbe>().at(0).datagram;
     for (int i = 0; i < 100; ++i)
@@ -71,7 +71,7 @@ TEST_F(PeerPathsTest, AKnockGetsAShorterAnswerButNotEveryOne) {  // Rule 12.
 }
 
 // A tunnel carries 1300 bytes. While a larger probe is on its way, QUIC misses a packet.
-TEST_F(PeerPathsTest, AWayThatDropsALargeProbeIsNotTakenForBroken) {
+TEST_F(PeerPathsTest, APathThatDropsALargeProbeIsNotTakenForBroken) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     now_ += 10ms;

@@ -7,14 +7,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST_F(PeerPathsTest, WhileAllIsWellNothingIsSentAndNothingIsDue) {  // Rule 2.
+TEST_F(PeerPathsTest, WhileAllIsWellNothingIsSentAndNothingIsDue) {
     connect(at(2));
     EXPECT_TRUE(out_.empty());
     EXPECT_EQ(paths_.next_deadline(), std::nullopt);
     EXPECT_EQ(paths_.active(kPeer), at(2));
 }
 
-TEST_F(PeerPathsTest, BehindARelayABetterWayIsSoughtAtOnceAndThenMoreAndMoreSeldom) {  // Rule 6.
+TEST_F(PeerPathsTest, BehindARelayABetterPathIsSoughtAtOnceAndThenMoreAndMoreSeldom) {
     connect(relay_);
     pass(0s);
     EXPECT_EQ(take<SeekPaths>(), (std::vector{SeekPaths{kPeer, true}}));
@@ -31,7 +31,7 @@ TEST_F(PeerPathsTest, BehindARelayABetterWayIsSoughtAtOnceAndThenMoreAndMoreSeld
     EXPECT_EQ(waits.back(), 10min);
 }
 
-TEST_F(PeerPathsTest, FromItsFirstProbeOnAllConnectionsOfAPeerAreSteered) {  // Rule 1.
+TEST_F(PeerPathsTest, FromItsFirstProbeOnAllConnectionsOfAPeerAreSteered) {
     connect(at(2));
     ask_from(at(2));
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, kPacketMax}}));
@@ -41,7 +41,7 @@ TEST_F(PeerPathsTest, FromItsFirstProbeOnAllConnectionsOfAPeerAreSteered) {  // 
     EXPECT_EQ(take<UsePath>(), (std::vector{UsePath{kPeer, {{}, at(2)}, kPacketMax}})) << "the new one as well";
 }
 
-TEST_F(PeerPathsTest, ADirectWayThatAnswersReplacesTheRelay) {  // Rules 5 and 8.
+TEST_F(PeerPathsTest, ADirectPathThatAnswersReplacesTheRelay) {
     connect(relay_);
     ask_from(relay_);
     out_.clear();
@@ -49,7 +49,7 @@ TEST_F(PeerPathsTest, ADirectWayThatAnswersReplacesTheRelay) {  // Rules 5 and 8
     paths_.suggest(kPeer, candidates, now_, out_);
     now_ += 30ms;
     EXPECT_EQ(answer(at(3)), 1U);
-    EXPECT_TRUE(take<UsePath>().empty()) << "a small question proves nothing";
+    EXPECT_TRUE(take<UsePath>().empty()) << "a small challenge proves nothing";
     EXPECT_TRUE(take<SeenAt>().empty()) << "only the active path tells where this node is";
     now_ += 30ms;
     EXPECT_EQ(answer(at(3)), 2U) << "a large one, and a small one behind it";
@@ -59,7 +59,7 @@ TEST_F(PeerPathsTest, ADirectWayThatAnswersReplacesTheRelay) {  // Rules 5 and 8
     EXPECT_EQ(paths_.active(kPeer), at(3));
 }
 
-TEST_F(PeerPathsTest, AQuietWayIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent) {  // Rule 3.
+TEST_F(PeerPathsTest, AQuietPathIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent) {
     connect(at(2));
     ask_from(at(2));
     out_.clear();
@@ -88,7 +88,7 @@ TEST_F(PeerPathsTest, AQuietWayIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent)
 }
 
 // The routers of both sides may have other addresses, and only others can see them.
-TEST_F(PeerPathsTest, TheRelayIsKeptLongerEachTimeThatADirectPathFailsSoon) {  // Rule 5.
+TEST_F(PeerPathsTest, TheRelayIsKeptLongerEachTimeThatADirectPathFailsSoon) {
     connect(relay_);
     ask_from(relay_);
     const auto is_taken = [&] {
@@ -117,7 +117,7 @@ TEST_F(PeerPathsTest, TheRelayIsKeptLongerEachTimeThatADirectPathFailsSoon) {  /
     EXPECT_TRUE(is_taken());
 }
 
-TEST_F(PeerPathsTest, WhereADirectWayIsLostOthersAreAskedHowTheySeeUs) {  // Rule 6.
+TEST_F(PeerPathsTest, WhereADirectPathIsLostOthersAreAskedHowTheySeeUs) {
     const base::EndpointId other = id(3);
     const wire::ProbeKeys keys = wire::probe_keys({7}, wire::ProbeSide::dialled);
     connect(at(2));
@@ -133,7 +133,7 @@ TEST_F(PeerPathsTest, WhereADirectWayIsLostOthersAreAskedHowTheySeeUs) {  // Rul
     EXPECT_EQ(asked, 1U);
 }
 
-TEST_F(PeerPathsTest, AQuestionOverAnotherWayLetsUsVerifyOurs) {  // Rule 4.
+TEST_F(PeerPathsTest, AChallengeOverAnotherPathLetsUsVerifyOurs) {
     connect(at(2));
     ask_from(relay_);
     std::set<base::SocketAddr> asked;
@@ -141,7 +141,7 @@ TEST_F(PeerPathsTest, AQuestionOverAnotherWayLetsUsVerifyOurs) {  // Rule 4.
     for (const SendProbe& sent : take<SendProbe>()) {
         const auto probe = wire::decode_path_probe(sent.datagram, peer_keys_.theirs);
         ASSERT_TRUE(probe);
-        if (probe->kind == wire::ProbeKind::question)
+        if (probe->kind == wire::ProbeKind::challenge)
             asked.insert(sent.route.remote);
         else
             ++answers;
@@ -150,7 +150,7 @@ TEST_F(PeerPathsTest, AQuestionOverAnotherWayLetsUsVerifyOurs) {  // Rule 4.
     EXPECT_EQ(asked, (std::set{relay_, at(2)}));
 }
 
-TEST_F(PeerPathsTest, AnAddressOfHearsayGetsTwoQuestionsAndItsHostABudget) {  // Rule 7.
+TEST_F(PeerPathsTest, AnUnverifiedAddressGetsTwoChallengesAndItsHostABudget) {
     connect(at(2));
     ask_from(at(2));
     out_.clear();
@@ -201,7 +201,7 @@ TEST_F(PeerPathsTest, AfterAChangeOfTheNetworkNothingIsSentFromTheFormerAddress)
 }
 
 // A peer whose direct paths are all closed answers through the relay alone. It is not of an older release for that.
-TEST_F(PeerPathsTest, WhoAnswersThroughTheRelayAloneIsSoughtOnAndOn) {  // Rules 6 and 9.
+TEST_F(PeerPathsTest, WhoAnswersThroughTheRelayAloneIsSoughtOnAndOn) {
     connect(relay_);
     const std::vector closed{at(2), at(3), at(4), at(5), at(6), at(7)};
     for (int minute = 0; minute < 60; ++minute) {
@@ -236,7 +236,7 @@ TEST_F(PeerPathsTest, APeerThatComesBackElsewhereIsFollowedBeforeAnythingIsMisse
     EXPECT_EQ(paths_.active(kPeer), at(3));
 }
 
-TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsQuestionWasRepeated) {
+TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsChallengeWasRepeated) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     const PathEffects first = out_;
@@ -246,13 +246,13 @@ TEST_F(PeerPathsTest, AnAnswerCountsAlthoughItsQuestionWasRepeated) {
     EXPECT_EQ(paths_.rows(kPeer).back().rtt, 2s);
 }
 
-TEST_F(PeerPathsTest, AWayThatLosesAFifthOfAllPacketsIsSeldomLeft) {
+TEST_F(PeerPathsTest, APathThatLosesAFifthOfAllPacketsIsSeldomLeft) {
     connect(at(2));
     ask_from(at(2));
     paths_.suggest(kPeer, std::vector{relay_}, now_, out_);
     std::size_t left = 0;
     for (int i = 0; i < 300; ++i) {
-        now_ += 1min;  // No damping (rule 5).
+        now_ += 1min;  // No damping.
         out_.clear();
         paths_.on_quiet(kPeer, now_, out_);
         const PathEffects asked = out_;
@@ -272,7 +272,7 @@ TEST_F(PeerPathsTest, AWayThatLosesAFifthOfAllPacketsIsSeldomLeft) {
     EXPECT_LE(left, 12U);
 }
 
-TEST_F(PeerPathsTest, AllAddressesOfAnIpv6NetworkShareABudget) {  // Rule 7.
+TEST_F(PeerPathsTest, AllAddressesOfAnIpv6NetworkShareABudget) {
     std::size_t sent = 0;
     for (std::uint8_t host = 0; host < 200; ++host) {
         const auto victim = base::SocketAddr::v6({0x20, 0x01, 0x0d, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, host}, 443);
@@ -282,8 +282,8 @@ TEST_F(PeerPathsTest, AllAddressesOfAnIpv6NetworkShareABudget) {  // Rule 7.
     EXPECT_EQ(sent, PeerPathsConfig{}.unverified.burst);
 }
 
-// Of authentic questions from thousands of addresses, each would get one back.
-TEST_F(PeerPathsTest, APeerWithManyAddressesStopsNoHolePunchOfOthers) {  // Rule 7.
+// Of authentic challenges from thousands of addresses, each would get one back.
+TEST_F(PeerPathsTest, APeerWithManyAddressesStopsNoHolePunchOfOthers) {
     connect(at(2));
     ask_from(at(2));
     out_.clear();
@@ -293,8 +293,8 @@ TEST_F(PeerPathsTest, APeerWithManyAddressesStopsNoHolePunchOfOthers) {  // Rule
         ask_from(base::SocketAddr::v4(198, 18, static_cast<std::uint8_t>(n >> 8U), static_cast<std::uint8_t>(n), 4000));
         for (const SendProbe& sent : take<SendProbe>()) {
             const auto probe = wire::decode_path_probe(sent.datagram, peer_keys_.theirs);
-            const bool is_question = probe && probe->kind == wire::ProbeKind::question;
-            caused += is_question && sent.route.remote != at(2) ? 1U : 0U;
+            const bool is_challenge = probe && probe->kind == wire::ProbeKind::challenge;
+            caused += is_challenge && sent.route.remote != at(2) ? 1U : 0U;
         }
     }
     EXPECT_LE(caused, 60U + 10U + 1U);
@@ -303,7 +303,7 @@ TEST_F(PeerPathsTest, APeerWithManyAddressesStopsNoHolePunchOfOthers) {  // Rule
 }
 
 // Whoever causes that.
-TEST_F(PeerPathsTest, ABudgetThatIsUsedUpIsNotForgottenForOthers) {  // Rule 7.
+TEST_F(PeerPathsTest, ABudgetThatIsUsedUpIsNotForgottenForOthers) {
     const auto asks = [&](const base::SocketAddr& addr) {
         paths_.open_nats(std::vector{addr}, now_, out_);
         return take<SendProbe>().size();
@@ -319,7 +319,7 @@ TEST_F(PeerPathsTest, ABudgetThatIsUsedUpIsNotForgottenForOthers) {  // Rule 7.
     EXPECT_EQ(victim, PeerPathsConfig{}.unverified.burst);
 }
 
-TEST_F(PeerPathsTest, WhoNeverSpeaksIsNotAskedForEver) {  // Rule 9.
+TEST_F(PeerPathsTest, WhoNeverSpeaksIsNotAskedForEver) {
     connect(at(2));
     std::size_t sent = 0;
     for (int i = 0; i < 1000; ++i) {
@@ -327,14 +327,14 @@ TEST_F(PeerPathsTest, WhoNeverSpeaksIsNotAskedForEver) {  // Rule 9.
         pass(200ms);
         sent += take<SendProbe>().size();
     }
-    EXPECT_LE(sent, kDoubtCopies * kDeafQuestions);
+    EXPECT_LE(sent, kDoubtCopies * kDeafChallenges);
     EXPECT_TRUE(take<UsePath>().empty());
     EXPECT_EQ(paths_.next_deadline(), std::nullopt);
 }
 
 TEST_F(PeerPathsTest, WhatIsForgedOrComesFromStrangersIsCountedAndChangesNothing) {
     connect(at(2));
-    const wire::PathProbe word{wire::ProbeKind::question, 1, {}};
+    const wire::PathProbe word{wire::ProbeKind::challenge, 1, {}};
     base::Bytes forged = wire::encode(word, peer_keys_.ours);
     forged.back() ^= 1;
     paths_.on_datagram({{}, at(3)}, forged, now_, out_);
@@ -347,11 +347,11 @@ TEST_F(PeerPathsTest, WhatIsForgedOrComesFromStrangersIsCountedAndChangesNothing
     EXPECT_EQ(paths_.counters().dropped_stranger, 2U);
 }
 
-TEST_F(PeerPathsTest, AnOpenQuestionFindsAWayByWhicheverAddressItIsAnswered) {  // Rule 10.
+TEST_F(PeerPathsTest, AnOpenChallengeFindsAPathByWhicheverAddressItIsAnswered) {
     connect(relay_);
-    const auto question = paths_.open_question(kPeer, OpenUse::way);
-    ASSERT_TRUE(question);
-    const auto probe = wire::decode_path_probe(*question, peer_keys_.theirs);
+    const auto challenge = paths_.open_challenge(kPeer, OpenUse::path);
+    ASSERT_TRUE(challenge);
+    const auto probe = wire::decode_path_probe(*challenge, peer_keys_.theirs);
     ASSERT_TRUE(probe);
     const wire::PathProbe word{wire::ProbeKind::answer, probe->nonce, at(1)};
     now_ += 3s;
@@ -359,21 +359,21 @@ TEST_F(PeerPathsTest, AnOpenQuestionFindsAWayByWhicheverAddressItIsAnswered) {  
     EXPECT_EQ(paths_.rows(kPeer).back().rtt, base::Duration{}) << "nobody knows when it was asked";
     answer_all(at(2, 41234));
     EXPECT_EQ(take<UsePath>().back(), (UsePath{kPeer, {{}, at(2, 41234)}, kPacketMax}));
-    EXPECT_EQ(paths_.open_question(id(9), OpenUse::way), std::nullopt);
+    EXPECT_EQ(paths_.open_challenge(id(9), OpenUse::path), std::nullopt);
 }
 
-TEST_F(PeerPathsTest, AQuestionForAnotherViewOpensNoWay) {
+TEST_F(PeerPathsTest, AChallengeForAnotherViewOpensNoPath) {
     connect(at(2));
-    const auto probe = wire::decode_path_probe(*paths_.open_question(kPeer, OpenUse::view), peer_keys_.theirs);
+    const auto probe = wire::decode_path_probe(*paths_.open_challenge(kPeer, OpenUse::view), peer_keys_.theirs);
     const wire::PathProbe word{wire::ProbeKind::answer, probe->nonce, at(1, 7)};
     paths_.on_datagram({{}, at(2, 41234)}, wire::encode(word, peer_keys_.ours), now_, out_);
     EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1, 7), OpenUse::view}}));
     EXPECT_EQ(paths_.rows(kPeer).size(), 1U);
 }
 
-TEST_F(PeerPathsTest, AtALentPortQuestionsAreAnsweredAndNoMore) {
+TEST_F(PeerPathsTest, AtALentPortChallengesAreAnsweredAndNoMore) {
     connect(at(2));
-    const wire::PathProbe word{wire::ProbeKind::question, 1, {}};
+    const wire::PathProbe word{wire::ProbeKind::challenge, 1, {}};
     const Route there{at(1, 50000), at(2, 41234)};
     paths_.on_datagram(there, wire::encode(word, peer_keys_.ours), now_, out_, PortUse::lent);
     const auto sent = take<SendProbe>();
@@ -382,12 +382,12 @@ TEST_F(PeerPathsTest, AtALentPortQuestionsAreAnsweredAndNoMore) {
     EXPECT_EQ(paths_.rows(kPeer).size(), 1U);
 }
 
-TEST_F(PeerPathsTest, ASidePortIsPartOfItsWay) {
+TEST_F(PeerPathsTest, ASidePortIsPartOfItsPath) {
     connect(relay_);
     paths_.suggest(kPeer, std::vector{at(2)}, now_, out_);
     out_.clear();
     const base::SocketAddr side = at(1, 50000);
-    const wire::PathProbe word{wire::ProbeKind::question, 1, {}};
+    const wire::PathProbe word{wire::ProbeKind::challenge, 1, {}};
     paths_.on_datagram({side, at(2)}, wire::encode(word, peer_keys_.ours), now_, out_, PortUse::side);
     EXPECT_FALSE(paths_.uses_port(kPeer, 50000));
     EXPECT_EQ(answer(at(2), wire::kProbeBytesMin, side), 1U) << "it was just asked, but from the other port";

@@ -36,13 +36,13 @@ protected:
         std::erase_if(out_, [](const PathEffect& effect) { return std::holds_alternative<T>(effect); });
         return found;
     }
-    // Answers the open questions to `remote`, and those alone.
+    // Answers the open challenges to `remote`, and those alone.
     std::size_t answer(const base::SocketAddr& remote, std::size_t size_max = kPacketMax,
                        const base::SocketAddr& local = {}) {
         std::size_t answered = 0;
         for (const SendProbe& sent : take<SendProbe>()) {
             const auto probe = wire::decode_path_probe(sent.datagram, peer_keys_.theirs);
-            if (!probe || probe->kind != wire::ProbeKind::question) continue;
+            if (!probe || probe->kind != wire::ProbeKind::challenge) continue;
             if (sent.route.remote != remote || sent.datagram.size() > size_max) continue;
             ++answered;
             const wire::PathProbe word{wire::ProbeKind::answer, probe->nonce, at(1)};
@@ -57,7 +57,7 @@ protected:
         }
     }
     void ask_from(const base::SocketAddr& remote) {
-        const wire::PathProbe word{wire::ProbeKind::question, ++nonce_, {}};
+        const wire::PathProbe word{wire::ProbeKind::challenge, ++nonce_, {}};
         paths_.on_datagram({{}, remote}, wire::encode(word, peer_keys_.ours), now_, out_);
     }
     void pass(base::Duration time) {

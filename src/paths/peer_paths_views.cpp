@@ -1,4 +1,4 @@
-// What PeerPaths tells of the ways to a peer.
+// What PeerPaths tells of the paths to a peer.
 
 #include <algorithm>
 

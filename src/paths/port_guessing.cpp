@@ -55,7 +55,6 @@ PortGuessing::Peer* PortGuessing::entry_of(const base::EndpointId& id, base::Tim
     return peer;
 }
 
-// Rule 3.
 bool PortGuessing::may_begin(const Peer& peer, base::TimePoint now) const {
     const auto recent =
         std::count_if(begun_.begin(), begun_.end(), [&](base::TimePoint begun) { return now - begun < kHour; });
@@ -82,7 +81,7 @@ void PortGuessing::on_witnessed(const base::EndpointId& id, const base::SocketAd
     const bool is_outside = can_be_a_node(at) && !is_private(at) && !at.is_loopback();
     if (peer == nullptr || !peer->asked_at || !is_outside || at.family != base::IpFamily::v4) return;
     const bool is_first = !peer->seen || peer->seen_at < *peer->asked_at;
-    if (!is_first) {  // Rule 2.
+    if (!is_first) {
         if (peer->is_disputed || host_of(at) == host_of(*peer->seen)) return;
         ++counters_.refused_disputed;
         peer->is_disputed = true;
@@ -121,7 +120,7 @@ bool PortGuessing::on_offer(const base::EndpointId& id, wire::OuterPorts theirs,
     return ours != wire::OuterPorts::untold && theirs != ours;
 }
 
-void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes question, base::TimePoint now,
+void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes challenge, base::TimePoint now,
                          GuessEffects& out) {
     Peer& peer = *peers_.find(id);
     ++counters_.begun;
@@ -133,7 +132,7 @@ void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes
     running_->target = *peer.seen;
     running_->from_side_ports = ports_of(own) == wire::OuterPorts::random;
     peer.last->from_side_ports = running_->from_side_ports;
-    running_->question = std::move(question);
+    running_->challenge = std::move(challenge);
     running_->ports =
         running_->from_side_ports ? draw(config_.ports_open, kSidePortMin) : draw(config_.ports_guessed, kOuterPortMin);
     running_->ends_at = now + config_.attempt_max;
@@ -159,8 +158,8 @@ void PortGuessing::send_batch(base::TimePoint now, GuessEffects& out) {
         Route route{{}, attempt.target};
         (attempt.from_side_ports ? route.local : route.remote).port = port;
         if (attempt.from_side_ports && side_ports_.insert(port).second) ++counters_.ports_opened;
-        ++counters_.questions;
-        out.emplace_back(SendProbe{route, attempt.question});
+        ++counters_.challenges;
+        out.emplace_back(SendProbe{route, attempt.challenge});
     }
     peers_.find(attempt.peer)->last->sent = attempt.sent;
     const bool has_more = attempt.sent < attempt.ports.size();
@@ -245,7 +244,7 @@ void PortGuessing::keep(const base::EndpointId& id, std::uint16_t port, const ba
 }
 
 std::optional<Route> PortGuessing::kept_path(const base::EndpointId& id) const {
-    const auto kept = std::find_if(kept_.begin(), kept_.end(), [&](const auto& way) { return way.second.peer == id; });
+    const auto kept = std::find_if(kept_.begin(), kept_.end(), [&](const auto& one) { return one.second.peer == id; });
     if (kept == kept_.end()) return std::nullopt;
     Route route{{}, kept->second.remote};
     route.local.port = kept->first;
@@ -254,11 +253,11 @@ std::optional<Route> PortGuessing::kept_path(const base::EndpointId& id) const {
 
 void PortGuessing::review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used,
                           base::TimePoint now) {
-    for (auto& [port, way] : kept_)
-        if (is_used(way.peer, port))
-            way.close_at.reset();
-        else if (!way.close_at)
-            way.close_at = now + config_.kept_unused;
+    for (auto& [port, kept] : kept_)
+        if (is_used(kept.peer, port))
+            kept.close_at.reset();
+        else if (!kept.close_at)
+            kept.close_at = now + config_.kept_unused;
 }
 
 std::optional<std::uint16_t> PortGuessing::lend_port(base::TimePoint now) {
@@ -325,8 +324,8 @@ std::optional<base::TimePoint> PortGuessing::next_deadline() const {
         due = base::earliest(due, peer.prepare_at);
     for (const auto& [port, lent] : lent_)
         due = base::earliest(due, lent.until);
-    for (const auto& [port, way] : kept_)
-        due = base::earliest(due, way.close_at);
+    for (const auto& [port, kept] : kept_)
+        due = base::earliest(due, kept.close_at);
     return due;
 }
 

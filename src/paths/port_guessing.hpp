@@ -7,7 +7,7 @@
 // So the hard side asks from many sockets, and its router opens a port for each. The easy side asks random ports, until
 // one of them is open and the answer comes. Of the 64,512 ports that routers draw from, ports_open are open; after
 // ports_guessed guesses one was hit with 1 - (1 - 256/64512)^1024 = 98 % (a birthday problem). In which order the two
-// send does not matter, since each question also opens the sender's own router.
+// send does not matter, since each challenge also opens the sender's own router.
 //
 // Rules
 //  1. It begins only where it can help: a peer is reached by a relay alone, a hole punch has had punch_time, this side
@@ -16,14 +16,14 @@
 //  2. Where the peer is says a witness: a member that this node chose itself (Node::locate), and that is connected with
 //     the peer directly. The peer's own word would let it aim a thousand datagrams at a third party. If witnesses
 //     disagree, nothing is sent.
-//  3. Bounds: questions of 56 bytes, `batch` of them each `tick`, so 400 a second, which is 34 kB/s with headers. After
-//     each `window` of them, the peer has to answer through the relay, so that a slow link is not flooded. One
+//  3. Bounds: challenges of 56 bytes, `batch` of them each `tick`, so 400 a second, which is 34 kB/s with headers.
+//     After each `window` of them, the peer has to answer through the relay, so that a slow link is not flooded. One
 //     peer at a time, and hourly_max an hour. A peer is tried again after missed_wait; at once if it was hit, which
 //     proves that nobody else was asked, or if it, or this node, is in another network. Who comes
 //     with many keys can have a peer forgotten, and so tried again, but not more often an hour.
 //  4. The hard side's sockets are side ports, UDP ports beside the one at which the node listens. When the first one is
 //     hit, the others are closed; after attempt_max all are. The one that was hit stays open while it is in use, and
-//     kept_unused longer, as RFC 4787 wants mappings to last: the way may come back, or the peer.
+//     kept_unused longer, as RFC 4787 wants mappings to last: the path may come back, or the peer.
 //  5. Side ports are also lent to peers that want to know how their router maps (wire::Located): a few, for seconds.
 //  6. A node that reaches all its peers directly has no entry here and no deadline.
 //  7. A Linux router without a firewall remembers a datagram that comes before the first one has left, and then gives
@@ -66,9 +66,9 @@ struct PortGuessingConfig {
     base::Duration missed_wait = std::chrono::hours(2);
     std::size_t hourly_max = 12;  // 1 MB, if all miss.
     std::size_t peers_max = 256;  // Of which something is remembered. The one not used for longest makes room.
-    base::Duration witness_wait = std::chrono::seconds(5);    // At least, between questions to them for a peer's word.
+    base::Duration witness_wait = std::chrono::seconds(5);    // At least, between challenges to them for a peer's word.
     base::Duration witnessed_for = std::chrono::seconds(10);  // Later, somebody else may have the address.
-    std::size_t kept_max = 16;                                // Ways by side ports.
+    std::size_t kept_max = 16;                                // Paths by side ports.
     base::Duration kept_unused = std::chrono::minutes(2);
     std::size_t lent_max = 8;  // Each for one peer that connects through a relay: few at a time.
     base::Duration lent_for = std::chrono::seconds(5);  // Some round trips.
@@ -85,13 +85,13 @@ struct OfferGuessing {
     base::EndpointId peer;
     friend bool operator==(const OfferGuessing&, const OfferGuessing&) = default;
 };
-// No way may use it any more.
+// No path may use it any more.
 struct SidePortClosed {
     base::EndpointId peer;
     std::uint16_t port = 0;
     friend bool operator==(const SidePortClosed&, const SidePortClosed&) = default;
 };
-// Ask the peer by the way that is in use; on_answered() follows.
+// Ask the peer by the path that is in use; on_answered() follows.
 struct AskPeer {
     base::EndpointId peer;
     friend bool operator==(const AskPeer&, const AskPeer&) = default;
@@ -112,8 +112,8 @@ struct GuessRow {
 };
 
 struct PortGuessingCounters {
-    std::uint64_t begun = 0, hit = 0, missed = 0, questions = 0, ports_opened = 0, ports_lent = 0;
-    std::uint64_t refused_full = 0;      // Of peers, ways or lent ports; and peers that were forgotten for others.
+    std::uint64_t begun = 0, hit = 0, missed = 0, challenges = 0, ports_opened = 0, ports_lent = 0;
+    std::uint64_t refused_full = 0;      // Of peers, paths or lent ports; and peers that were forgotten for others.
     std::uint64_t refused_disputed = 0;  // Witnesses disagreed.
     friend bool operator==(const PortGuessingCounters&, const PortGuessingCounters&) = default;
 };
@@ -130,15 +130,15 @@ public:
                       GuessEffects& out);
     // That was found out.
     void on_mapping(NatMapping own, base::TimePoint now, GuessEffects& out);
-    // What the peer is to hear (rule 1).
+    // What the peer is to hear.
     [[nodiscard]] wire::OuterPorts offer(const base::EndpointId& peer, NatMapping own, base::TimePoint now) const;
     // What the peer said. True: begin().
     [[nodiscard]] bool on_offer(const base::EndpointId& peer, wire::OuterPorts theirs, NatMapping own,
                                 base::TimePoint now);
-    // `question`: one that the peer answers, wherever it comes in (PeerPaths::open_question).
-    void begin(const base::EndpointId& peer, NatMapping own, base::Bytes question, base::TimePoint now,
+    // `challenge`: one that the peer answers, wherever it comes in (PeerPaths::open_challenge).
+    void begin(const base::EndpointId& peer, NatMapping own, base::Bytes challenge, base::TimePoint now,
                GuessEffects& out);
-    // The peer has answered a question that was sent at `asked_at`.
+    // The peer has answered a challenge that was sent at `asked_at`.
     void on_answered(const base::EndpointId& peer, base::TimePoint asked_at, base::TimePoint now);
     // A direct path is in use.
     void on_direct(const base::EndpointId& peer);
@@ -151,16 +151,15 @@ public:
     [[nodiscard]] const std::set<std::uint16_t>& side_ports() const { return side_ports_; }
     // What the port is for, if it is a side port.
     [[nodiscard]] PortUse use_of(std::uint16_t port) const;
-    // The peer's question or answer came in there.
+    // The peer's challenge or answer came in there.
     void on_hit(const base::EndpointId& peer, std::uint16_t port, const base::SocketAddr& remote, GuessEffects& out);
-    // By which way a peer was reached last that is not connected now, or by a relay.
+    // By which path a peer was reached last that is not connected now, or by a relay.
     [[nodiscard]] std::optional<Route> kept_path(const base::EndpointId& peer) const;
     // Closes in time what is not in use any more.
     void review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used, base::TimePoint now);
-    // Rule 7: the fresh port for this peer, which stays open for lent_for; and a new one in its place.
+    // The fresh port for this peer, which stays open for lent_for; and a new one in its place.
     [[nodiscard]] std::optional<std::uint16_t> fresh_port(const base::EndpointId& peer) const;
     std::optional<std::uint16_t> open_fresh_port(const base::EndpointId& peer, base::TimePoint now);
-    // Rule 5.
     [[nodiscard]] std::optional<std::uint16_t> lend_port(base::TimePoint now);
 
     void on_deadline(base::TimePoint now, GuessEffects& out);
@@ -183,7 +182,7 @@ private:
         base::EndpointId peer;
         base::SocketAddr target;
         bool from_side_ports = false;  // This is the hard side.
-        base::Bytes question;
+        base::Bytes challenge;
         std::vector<std::uint16_t> ports;  // To ask from, or to ask; in this order.
         std::size_t sent = 0;
         base::TimePoint next_at;

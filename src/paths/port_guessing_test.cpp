@@ -43,13 +43,13 @@ protected:
         prepare(peer, own);
         const auto theirs = own == NatMapping::random ? wire::OuterPorts::fixed : wire::OuterPorts::random;
         ASSERT_TRUE(guessing_.on_offer(peer, theirs, own, now_));
-        guessing_.begin(peer, own, kQuestion, now_, out_);
+        guessing_.begin(peer, own, kChallenge, now_, out_);
     }
     static base::SocketAddr seen_at(std::uint16_t port) { return base::SocketAddr::v4(203, 0, 113, 9, port); }
 
     const base::EndpointId kPeer = guessed_id(2);
     const base::SocketAddr kSeen = seen_at(4433);
-    const base::Bytes kQuestion{1, 2, 3};
+    const base::Bytes kChallenge{1, 2, 3};
     base::Rng rng_{1};
     PortGuessing guessing_{PortGuessingConfig{}, rng_};
     GuessEffects out_;
@@ -57,7 +57,7 @@ protected:
     base::TimePoint now_ = base::TimePoint{} + 100s;
 };
 
-TEST_F(PortGuessingTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {  // Rules 1 and 6.
+TEST_F(PortGuessingTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {
     EXPECT_EQ(guessing_.next_deadline(), std::nullopt);
     guessing_.on_punch(kPeer, now_);
     pass(499ms);
@@ -66,7 +66,7 @@ TEST_F(PortGuessingTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {  // Rul
     EXPECT_TRUE(out_.empty());
 }
 
-TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {  // Rule 1.
+TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {
     guessing_.on_punch(kPeer, now_);
     pass(500ms);
     EXPECT_EQ(take<FindWitness>(), (std::vector{FindWitness{kPeer}}));
@@ -84,7 +84,7 @@ TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {  // Rule 1.
     EXPECT_EQ(guessing_.row(kPeer), std::nullopt);
 }
 
-TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {  // Rule 3.
+TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {
     peer_answers_ = false;
     begin(kPeer, NatMapping::endpoint_independent);
     pass(1s);
@@ -97,7 +97,7 @@ TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {  // Rule 3.
     EXPECT_EQ(take<SendProbe>().size(), 64U);
 }
 
-TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {  // Rule 7.
+TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {
     const auto first = guessing_.open_fresh_port(kPeer, now_);
     const auto port = guessing_.open_fresh_port(kPeer, now_);
     ASSERT_TRUE(first && port);
@@ -121,7 +121,7 @@ TEST_F(PortGuessingTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
     EXPECT_TRUE(take<FindWitness>().empty());
 }
 
-TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALimitedRate) {  // Rules 2 and 3.
+TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALimitedRate) {
     begin(kPeer, NatMapping::endpoint_independent);
     pass(1s);
     std::vector<SendProbe> sent = take<SendProbe>();
@@ -134,7 +134,7 @@ TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALi
         EXPECT_EQ(probe.route.local, base::SocketAddr{});
         EXPECT_EQ(probe.route.remote, seen_at(probe.route.remote.port));
         EXPECT_GE(probe.route.remote.port, 1024);
-        EXPECT_EQ(probe.datagram, kQuestion);
+        EXPECT_EQ(probe.datagram, kChallenge);
         ports.insert(probe.route.remote.port);
     }
     EXPECT_EQ(sent.size(), 1024U);
@@ -146,7 +146,7 @@ TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALi
     EXPECT_EQ(guessing_.next_deadline(), std::nullopt);
 }
 
-TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {  // Rule 4.
+TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {
     begin(kPeer, NatMapping::random);
     pass(1s);
     const std::vector<SendProbe> sent = take<SendProbe>();
@@ -174,7 +174,7 @@ TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {  // Rule 4.
     EXPECT_EQ(take<SidePortClosed>(), (std::vector{SidePortClosed{kPeer, port}}));
 }
 
-TEST_F(PortGuessingTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) {  // Rules 3 and 4.
+TEST_F(PortGuessingTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) {
     begin(kPeer, NatMapping::random);
     pass(6s);
     EXPECT_TRUE(guessing_.side_ports().empty());
@@ -193,7 +193,7 @@ TEST_F(PortGuessingTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) 
     EXPECT_EQ(take<FindWitness>().size(), 1U) << "another network may have another router";
 }
 
-TEST_F(PortGuessingTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {  // Rule 3.
+TEST_F(PortGuessingTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {
     begin(kPeer, NatMapping::endpoint_independent);
     pass(10min);
     take<FindWitness>();
@@ -213,7 +213,7 @@ TEST_F(PortGuessingTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {  // Rule
     EXPECT_TRUE(offer());
 }
 
-TEST_F(PortGuessingTest, WhereWitnessesDisagreeNothingIsSent) {  // Rule 2.
+TEST_F(PortGuessingTest, WhereWitnessesDisagreeNothingIsSent) {
     begin(kPeer, NatMapping::endpoint_independent);
     take<SendProbe>();
     guessing_.on_witnessed(kPeer, seen_at(5000), NatMapping::endpoint_independent, now_, out_);
@@ -235,7 +235,7 @@ TEST_F(PortGuessingTest, AnAddressThatNobodyAskedForOrThatLeadsNowhereIsNoWitnes
     EXPECT_TRUE(take<OfferGuessing>().empty());
 }
 
-TEST_F(PortGuessingTest, OnlyOnePeerAtATimeAndTwelveAnHour) {  // Rule 3.
+TEST_F(PortGuessingTest, OnlyOnePeerAtATimeAndTwelveAnHour) {
     for (std::uint8_t n = 10; n < 22; ++n) {
         begin(guessed_id(n), NatMapping::endpoint_independent);
         prepare(guessed_id(50), NatMapping::endpoint_independent);
@@ -273,7 +273,7 @@ TEST_F(PortGuessingTest, OfManyPeersTheOldestIsForgotten) {
     EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::missed);
 }
 
-TEST_F(PortGuessingTest, PortsAreLentForAWhileAndToAFew) {  // Rule 5.
+TEST_F(PortGuessingTest, PortsAreLentForAWhileAndToAFew) {
     for (int i = 0; i < 8; ++i)
         EXPECT_EQ(guessing_.use_of(guessing_.lend_port(now_).value_or(0)), PortUse::lent);
     EXPECT_EQ(guessing_.lend_port(now_), std::nullopt);

@@ -18,7 +18,7 @@
 //     again_after.
 //
 // What a hostile router can do: have this node announce one wrong address, which changes every again_after at most.
-// Lifetimes are used within lifetime_min and lifetime_max. Answers that do not fit to the question are ignored.
+// Lifetimes are used within lifetime_min and lifetime_max. Answers that do not fit to the challenge are ignored.
 
 #include <cstdint>
 #include <optional>
@@ -61,7 +61,7 @@ struct PortMapperCounters {
     std::uint64_t asked = 0;     // Attempts by any protocol.
     std::uint64_t granted = 0;   // Mappings and renewals.
     std::uint64_t refused = 0;   // By the router, or because of what it offered.
-    std::uint64_t ignored = 0;   // Answers that cannot be read, or fit to no question.
+    std::uint64_t ignored = 0;   // Answers that cannot be read, or fit to no challenge.
     std::uint64_t restarts = 0;  // Of the router.
     friend bool operator==(const PortMapperCounters&, const PortMapperCounters&) = default;
 };
@@ -78,7 +78,7 @@ public:
     void on_gateway(const std::optional<Gateway>& gateway, base::TimePoint now, PortMapperEffects& out);
     // From the gateway's port wire::kRouterPort.
     void on_router_answer(base::ByteView datagram, base::TimePoint now, PortMapperEffects& out);
-    // From the gateway, to wire::kAnnouncementPort of all hosts. Rule 5.
+    // From the gateway, to wire::kAnnouncementPort of all hosts.
     void on_announcement(base::ByteView datagram, base::TimePoint now);
     // That port is closed.
     void on_port_unreachable(base::TimePoint now, PortMapperEffects& out);
@@ -132,10 +132,10 @@ private:
     std::optional<Gateway> gateway_;
     Phase phase_ = Phase::resting;
     int attempts_ = 0;              // In this phase.
-    bool returned_to_pcp_ = false;  // Rule 1, once.
+    bool returned_to_pcp_ = false;  // Only once.
     std::optional<base::TimePoint> deadline_;
     std::optional<base::TimePoint> last_asked_;  // When the first protocol was begun with.
-    base::Duration gateway_wait_{};              // Rule 3.
+    base::Duration gateway_wait_{};
     std::optional<wire::Ipv4> nat_pmp_address_;  // The first of the two answers that NAT-PMP takes.
     UpnpMapper upnp_;
     RouterEpoch epoch_;

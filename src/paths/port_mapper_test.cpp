@@ -252,7 +252,7 @@ TEST_F(PortMapperTest, LiesAreBounded) {
     }
 }
 
-TEST_F(PortMapperTest, AnswersToOtherQuestionsAreIgnored) {
+TEST_F(PortMapperTest, AnswersToOtherChallengesAreIgnored) {
     change_network();
     hear(PcpMapping{100, 7200, {9}, 7421, 7421, kExternal});
     hear(PcpMapping{100, 7200, kNonce, 7000, 7421, kExternal});

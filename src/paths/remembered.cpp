@@ -99,7 +99,6 @@ bool RememberedPeers::is_wanted(const Peer& peer, base::TimePoint now) const {
     return connectivity_ == Connectivity::isolated || peer.sought_until > now;
 }
 
-// Rule 4.
 RememberedPeers::Peer* RememberedPeers::choose(base::TimePoint now) {
     std::vector<Peer*> wanted;
     for (auto& [id, peer] : peers_)
@@ -121,7 +120,6 @@ void RememberedPeers::displace_oldest() {
     ++counters_.displaced;
 }
 
-// Rules 1 and 2.
 base::Duration RememberedPeers::period(base::TimePoint now) const {
     const bool isolated = connectivity_ == Connectivity::isolated;
     const bool begins = std::any_of(peers_.begin(), peers_.end(),

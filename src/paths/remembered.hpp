@@ -90,8 +90,8 @@ private:
     struct Peer {
         wire::EndpointAddr addr;
         base::TimePoint since;         // Last known alive.
-        base::TimePoint sought_until;  // Rule 1. Not later than `since`: it left on purpose.
-        bool hurried = false;          // Rule 2: tried at once.
+        base::TimePoint sought_until;  // Not later than `since`: it left on purpose.
+        bool hurried = false;          // Tried at once.
         std::uint32_t tries = 0;
         telemetry::Life life;
     };

@@ -15,7 +15,7 @@
 
 namespace grapevine::paths {
 
-// The way from this machine to everybody: its next hop, and the source address of what goes there.
+// The route from this machine to everybody: its next hop, and the source address of what goes there.
 struct Gateway {
     wire::Ipv4 router{};
     wire::Ipv4 self{};

@@ -152,7 +152,7 @@ bool Connection::steer(const Steering& steering) {
     steering_ = steering;
     also_.clear();
     remote_ = steering.remote;
-    ping_wanted_ = ping_wanted_ || is_elsewhere;  // What the old way lost is found missing at once.
+    ping_wanted_ = ping_wanted_ || is_elsewhere;  // What the old path lost is found missing at once.
     is_elsewhere_ = is_elsewhere_ || is_elsewhere;
     if (is_elsewhere) flight_limit_ = {};
     return true;

@@ -11,8 +11,8 @@
 //   An incoming connection shows ngtcp2 the true path from the end of the handshake on. During it, ngtcp2 would take
 //   packets from the first address only; here the address may move (duplicates of an Initial come on every path that
 //   the client tries, and the first may be a one-way street), but not before the old one has been quiet for
-//   kInitialRtt. Whoever knows more of the ways to the peer steers an established connection: then ngtcp2 sees the path
-//   that it has for good, whichever its packets take.
+//   kInitialRtt. Whoever knows more of the paths to the peer steers an established connection: then ngtcp2 sees the
+//   path that it has for good, whichever its packets take.
 // - The TLS session is released when the handshake is complete, with Config::zero_rtt as soon as the tickets have come
 //   (or did not within kTicketWait): an idle connection costs ngtcp2's state alone.
 // - The acknowledgement of a little data in the midst of a stream waits for kAckWait, so that it can leave with other
@@ -361,9 +361,9 @@ private:
     std::size_t ack_bytes_ = 0;  // Of the packets that wait for it.
     std::optional<Echoes> echoes_;
     std::uint8_t echo_multiplier_ = 1;
-    Armed echo_due_;  // The answer to our question.
+    Armed echo_due_;  // The answer to our challenge.
     base::TimePoint echo_sent_;
-    base::Duration echo_rtt_{};  // QUIC's, when the question was sent.
+    base::Duration echo_rtt_{};  // QUIC's, when the challenge was sent.
     base::TimePoint echoed_at_;
     base::TimePoint last_received_;  // By QUIC.
     base::TimePoint last_answered_;

@@ -1,12 +1,12 @@
 // How a connection is probed: by an echo (echoes.hpp) where that tells as much as a PING.
 //
 // Rules
-// - An echo takes the way of the connection's packets, and counts only if it comes by that way. Whatever else happens,
-//   a lost packet or a peer that has moved, it is not answered within a probe timeout, and a PING follows. So QUIC
-//   alone repeats probes and follows peers.
+// - An echo takes the path of the connection's packets, and counts only if it comes by that path. Whatever else
+//   happens, a lost packet or a peer that has moved, it is not answered within a probe timeout, and a PING follows. So
+//   QUIC alone repeats probes and follows peers.
 // - QUIC knows nothing of echoes, and would end the connection as idle. So a probe is a PING if QUIC has heard nothing
 //   for 0.3 of the idle timeout, and its own keep-alive waits for half of it.
-// - A question does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
+// - A challenge does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
 //   peer's PINGs come as they should.
 // - QUIC's round trip is what users see. If that of two echoes in a row differs, the next probes are PINGs, which
 //   measure it.

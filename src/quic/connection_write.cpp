@@ -21,7 +21,7 @@ constexpr int kTimersMax = 4;  // Of ngtcp2 that may be due before its probe: an
 // Above most waits for a probe, and so little that the idle timeout does not matter.
 constexpr base::Duration kJumpMax = base::Duration(std::chrono::seconds(5));
 constexpr base::Duration kSilenceMax =
-    base::Duration(std::chrono::seconds(5));  // A way taken later is for a better one.
+    base::Duration(std::chrono::seconds(5));  // A path taken later is for a better one.
 
 }  // namespace
 
@@ -144,8 +144,8 @@ std::uint64_t Connection::bytes_in_flight() const {
     return info.bytes_in_flight;
 }
 
-// The peer was silent, another way was taken, and the peer is heard: once after each silence. Before it is heard, it
-// may still acknowledge by the old way, since each side finds the new one by itself.
+// The peer was silent, another path was taken, and the peer is heard: once after each silence. Before it is heard, it
+// may still acknowledge by the old path, since each side finds the new one by itself.
 bool Connection::is_found_again(base::TimePoint now) {
     if (quiet_at_ && now - *quiet_at_ > kSilenceMax) quiet_at_.reset();
     if (!quiet_at_ || !is_elsewhere_ || last_received_ <= *quiet_at_) return false;
@@ -155,7 +155,7 @@ bool Connection::is_found_again(base::TimePoint now) {
 }
 
 // With a full congestion window, ngtcp2 sends nothing but its probe (RFC 9002 section 6.2.4), and waits for that twice
-// as long each time that one is lost. On a new way the wait makes no sense, but nothing shortens it. So the clock of
+// as long each time that one is lost. On a new path the wait makes no sense, but nothing shortens it. So the clock of
 // this connection jumps to its end, and is ahead from then on.
 void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
     const std::uint64_t before = bytes_in_flight();

@@ -6,7 +6,6 @@ namespace grapevine::quic {
 
 namespace {
 
-// Rule 2.
 bool is_next_unverified(const base::SocketAddr& address, std::span<const DialBudget::Target> targets,
                         std::span<const base::SocketAddr> unverified_sent) {
     const base::SocketAddr network = base::network_of(address);

@@ -8,7 +8,7 @@
 //  1. An address that the user gave, or that has worked before, has no limit.
 //  2. Of addresses that are unverified, one in each network gets a packet, and after it one more.
 //  3. A host with which this endpoint has never completed a handshake has one budget for all dials, whoever named it.
-//     For any other host, this budget pays for the packets beyond rule 2.
+//     For any other host, this budget pays for the packets beyond those.
 
 #include <set>
 #include <span>

@@ -7,7 +7,7 @@
 namespace grapevine::quic {
 namespace {
 
-constexpr std::uint8_t kEchoQuestion = 0x32;
+constexpr std::uint8_t kEchoChallenge = 0x32;
 constexpr std::uint8_t kEchoAnswer = 0x33;
 constexpr std::size_t kEchoNumberAt = 1 + kCidBytes;
 constexpr std::size_t kEchoMacAt = kEchoNumberAt + 4;
@@ -19,7 +19,7 @@ Echoes::Echoes(const ExportedSecret& secret, Origin origin)
 
 Echoes::Packet Echoes::ask(PeerCid to) {
     is_open_ = true;
-    return seal(kEchoQuestion, to, ++asked_);
+    return seal(kEchoChallenge, to, ++asked_);
 }
 
 Echoes::Packet Echoes::answer(PeerCid to) {
@@ -32,18 +32,18 @@ Echoes::Heard Echoes::take(base::ByteView datagram) {
     std::uint32_t number = 0;
     for (std::size_t i = kEchoNumberAt; i < kEchoMacAt; ++i)
         number = number << 8U | datagram[i];
-    const bool is_question = datagram[0] == kEchoQuestion;
-    if (is_question ? number <= heard_ : !is_open_ || number != asked_) return Heard::nothing;
+    const bool is_challenge = datagram[0] == kEchoChallenge;
+    if (is_challenge ? number <= heard_ : !is_open_ || number != asked_) return Heard::nothing;
     if (gnutls_memcmp(mac_of(datagram, !dialled_).data(), &datagram[kEchoMacAt], kEchoBytes - kEchoMacAt) != 0)
         return Heard::nothing;
     are_known_ = true;
-    if (!is_question) {
+    if (!is_challenge) {
         is_open_ = false;
         return Heard::answer;
     }
     heard_ = number;
     owes_answer_ = true;
-    return Heard::question;
+    return Heard::challenge;
 }
 
 Echoes::Packet Echoes::seal(std::uint8_t kind, PeerCid to, std::uint32_t number) const {

@@ -116,7 +116,7 @@ public:
     // the server follows a client that migrates.
     void try_also(ConnectionRef connection, const std::vector<base::SocketAddr>& addresses);
     // From now on all connections with the peer whose handshake is complete send there, and take packets from wherever
-    // they come: the caller knows by which way the peer is reached, and QUIC sees one path that never changes.
+    // they come: the caller knows by which path the peer is reached, and QUIC sees one path that never changes.
     void steer(const base::EndpointId& peer, const Steering& steering);
     // Absent until the handshake is complete.
     [[nodiscard]] std::optional<ExportedSecret> exported_secret(ConnectionRef connection) const;

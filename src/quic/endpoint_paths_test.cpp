@@ -55,7 +55,7 @@ TEST(Candidates, DuplicatesOfOneInitialBecomeOneConnection) {
     EXPECT_EQ(client.endpoint->connections().size(), 1U);
 }
 
-TEST(Candidates, AOneWayStreetThatWasFirstDoesNotBlockTheHandshake) {
+TEST(Candidates, AOnePathStreetThatWasFirstDoesNotBlockTheHandshake) {
     World world;
     Host& client = world.add();
     Host& server = world.add();
@@ -245,8 +245,8 @@ TEST(Migration, APeerThatStaysQuietIsNotFlooded) {
     EXPECT_LE(world.datagrams - before, 80U);
 }
 
-// A probe that was lost on the old way is no reason to wait for the next one, which would be 0.8 s later here.
-TEST(Migration, AStreamGoesOnAtOnceWhenAnotherWayIsFound) {
+// A probe that was lost on the old path is no reason to wait for the next one, which would be 0.8 s later here.
+TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
     World world;
     Host& client = world.add();
     Host& server = world.add();
@@ -270,7 +270,7 @@ TEST(Migration, AStreamGoesOnAtOnceWhenAnotherWayIsFound) {
     const std::size_t before = received.size();
     const base::TimePoint found = world.now;
     client.endpoint->steer(server.key.id(), {{}, other, 1200});
-    bool is_back = false;  // The server finds its way later, and then says something.
+    bool is_back = false;  // The server finds its path later, and then says something.
     const auto to_client = world.filter;
     world.filter = [&](const Host& from, const base::SocketAddr& to, base::ByteView payload) {
         return to_client(from, to, payload) && (&from != &server || is_back);

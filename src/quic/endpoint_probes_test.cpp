@@ -113,9 +113,9 @@ TEST_F(SparingTest, AnEchoNeedsNoFlush) {
         return sent.at(0);
     };
     ASSERT_TRUE(probe());
-    const base::Bytes question = ask();
+    const base::Bytes challenge = ask();
     const auto answer_due = client.endpoint->next_deadline();
-    ASSERT_TRUE(takes(server, client, question));
+    ASSERT_TRUE(takes(server, client, challenge));
     ASSERT_EQ(sent.size(), 2U);
     ASSERT_TRUE(takes(client, server, sent[1]));
     EXPECT_EQ(server.endpoint->last_answered(theirs), world.now);
@@ -125,8 +125,8 @@ TEST_F(SparingTest, AnEchoNeedsNoFlush) {
     base::Bytes forged = ask();
     forged.back() ^= 1U;
     EXPECT_TRUE(takes(server, client, forged));
-    EXPECT_TRUE(takes(server, client, question));
-    EXPECT_EQ(sent.size(), 1U) << "neither a forged question is answered, nor an old one";
+    EXPECT_TRUE(takes(server, client, challenge));
+    EXPECT_EQ(sent.size(), 1U) << "neither a forged challenge is answered, nor an old one";
     forged[1] ^= 1U;
     EXPECT_FALSE(takes(server, client, forged)) << "it may be a stateless reset";
     server.endpoint->ping(theirs);
@@ -138,14 +138,14 @@ TEST_F(SparingTest, EchoesThatAreSentAgainOrSentBackKeepNoDeadPeerAlive) {
     const base::Bytes answer = last_echo[&server];
     server.endpoint->probe(theirs, world.now);
     world.run_for(1s);
-    const base::Bytes question = last_echo[&server];
+    const base::Bytes challenge = last_echo[&server];
     server.silent = true;
     const base::TimePoint died = world.now;
     client.endpoint->probe(ours, world.now);
     world.run_for(1ms);
     base::Bytes own = last_echo[&client];
     std::copy_n(answer.begin() + 1, kCidBytes, own.begin() + 1);
-    for (const base::Bytes& packet : {answer, question, own})
+    for (const base::Bytes& packet : {answer, challenge, own})
         world.inject(server.addrs.front(), client.addrs.front(), packet);
     world.run_for(1s);
     EXPECT_LT(client.endpoint->last_answered(ours), died);

@@ -35,11 +35,11 @@ int sign_with_key(gnutls_privkey_t, gnutls_sign_algorithm_t, void* key, unsigned
     return 0;
 }
 
-int describe_key(gnutls_privkey_t, unsigned question, void*) {
-    if ((question & GNUTLS_PRIVKEY_INFO_PK_ALGO) != 0) return GNUTLS_PK_EDDSA_ED25519;
-    if ((question & GNUTLS_PRIVKEY_INFO_PK_ALGO_BITS) != 0) return 8 * base::kIdBytes;
-    if ((question & GNUTLS_PRIVKEY_INFO_HAVE_SIGN_ALGO) != 0)
-        return GNUTLS_FLAGS_TO_SIGN_ALGO(question) == GNUTLS_SIGN_EDDSA_ED25519 ? 1 : 0;
+int describe_key(gnutls_privkey_t, unsigned challenge, void*) {
+    if ((challenge & GNUTLS_PRIVKEY_INFO_PK_ALGO) != 0) return GNUTLS_PK_EDDSA_ED25519;
+    if ((challenge & GNUTLS_PRIVKEY_INFO_PK_ALGO_BITS) != 0) return 8 * base::kIdBytes;
+    if ((challenge & GNUTLS_PRIVKEY_INFO_HAVE_SIGN_ALGO) != 0)
+        return GNUTLS_FLAGS_TO_SIGN_ALGO(challenge) == GNUTLS_SIGN_EDDSA_ED25519 ? 1 : 0;
     return -1;
 }
 

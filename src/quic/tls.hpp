@@ -11,7 +11,7 @@
 //   session that is resumed, which GnuTLS keeps in its session data and, sealed, in its tickets; it must pass the same
 //   checks. Early data needs a ticket that was not used before (tickets.hpp).
 // - A relay that is asked for our address shows an X.509 certificate or a raw key. Neither is checked: its answer is
-//   hearsay, like that of any peer, and would be no better with a certificate, since the network can change our
+//   unverified, like that of any peer, and would be no better with a certificate, since the network can change our
 //   address, too. The client shows no key there.
 // - With Resumption::off no tickets are given, and those of a peer that sends them are read over.
 

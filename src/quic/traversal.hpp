@@ -32,7 +32,7 @@ public:
     static constexpr int kRoundsMax = 4;
     static constexpr base::Duration kRoundFirst = base::Duration(std::chrono::seconds(1));
     static constexpr base::Duration kGrace = base::Duration(std::chrono::milliseconds(20));  // Beside the round trip.
-    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));       // The way has just failed.
+    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));  // The path has just failed.
     static constexpr base::Duration kGap = base::Duration(std::chrono::milliseconds(50));
     static constexpr base::Duration kLongGap = base::Duration(std::chrono::seconds(5));
     static constexpr std::uint64_t kQuickRounds = 16;
@@ -70,7 +70,6 @@ public:
     void resume(base::TimePoint now) {
         if (std::exchange(has_moved_, false)) restart(now + kReturn);
     }
-    // Rule 5.
     void give_up() {
         is_refused_ = true;
         reach_out_at_.reset();
@@ -93,7 +92,6 @@ public:
     [[nodiscard]] bool may_knock(base::TimePoint now) const { return knock_at_ && *knock_at_ <= now; }
     void knocked() { knock_at_.reset(); }
 
-    // Rule 2.
     [[nodiscard]] bool is_told(const base::SocketAddr& from) const {
         return std::any_of(addresses_.begin(), addresses_.end(), [&](const auto& told) {
             return told.second.family == from.family && told.second.ip == from.ip;

@@ -30,13 +30,12 @@ enum class Validated : std::uint8_t { no, yes };
 class Unproven {
 public:
     [[nodiscard]] std::size_t handshakes() const { return handshakes_.size(); }
-    // Rules 4 and 5.
     [[nodiscard]] bool can_pay(const base::SocketAddr& source, base::TimePoint now) const;
     [[nodiscard]] bool takes_unvalidated(base::TimePoint now) const;
-    // Rule 2. There is a handshake. Absent: none makes room.
+    // There is a handshake. Absent: none makes room.
     [[nodiscard]] std::optional<ConnectionRef> handshake_to_go(const base::SocketAddr& newcomer,
                                                                base::TimePoint now) const;
-    // Rule 3: one that is too many, or too old.
+    // One that is too many, or too old.
     [[nodiscard]] std::optional<ConnectionRef> connection_to_go(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 

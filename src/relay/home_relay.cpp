@@ -13,7 +13,7 @@ base::Duration latency_of(const RelayCandidate& candidate) {
     return candidate.latency.value_or(base::Duration::max());
 }
 
-// Rule 2, also for the spare: a connected relay counts as a third faster than it is.
+// Hysteresis, also for the spare: a connected relay counts as a third faster than it is.
 base::Duration rank_latency(const RelayCandidate& candidate) {
     const base::Duration latency = latency_of(candidate);
     return candidate.state == State::answering ? latency / 3 * 2 : latency;

@@ -13,7 +13,7 @@ namespace {
 
 constexpr base::Duration kCheckMin = std::chrono::milliseconds(500);
 constexpr std::size_t kReasonMax = 200;  // Characters of a relay's words that are kept.
-// Rule 6: before the random bytes of the ping. No QUIC packet of ours begins so: the bit 0x40 is not set (RFC 9000).
+// Before the random bytes of the ping. No QUIC packet of ours begins so: the bit 0x40 is not set (RFC 9000).
 constexpr std::array<std::uint8_t, 8> kEchoMark{0x00, 'g', 'v', ' ', 'e', 'c', 'h', 'o'};
 
 base::Bytes echo_of(const wire::RelayPing& ping) {
@@ -112,7 +112,7 @@ std::optional<RelayClientEvent> RelayClient::take(const WebSocketMessage& messag
     return std::nullopt;
 }
 
-// Rule 4 holds for pongs, too.
+// The limit of the send queue holds for pongs, too.
 bool RelayClient::may_answer() {
     if (outgoing().size() < config_.outgoing_max) return true;
     ++counters_.dropped_pongs;

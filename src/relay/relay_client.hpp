@@ -43,7 +43,7 @@ struct RelayClientConfig {
     base::Duration pong_timeout = std::chrono::seconds(5);
     std::size_t outgoing_max = 512U * 1024U;
     enum class Probe : std::uint8_t { answers, forwards };
-    Probe probe = Probe::forwards;                        // What a relay has to prove with each ping; rule 6.
+    Probe probe = Probe::forwards;                        // What a relay has to prove with each ping.
     ClientVersions versions = ClientVersions::v3_and_v2;  // Only version 3 for relays that nobody trusts.
 };
 
@@ -63,9 +63,9 @@ using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, Relay
 struct RelayClientCounters {
     std::uint64_t datagrams_sent = 0, datagrams_received = 0;  // A batch counts each of its datagrams.
     std::uint64_t bytes_sent = 0, bytes_received = 0;          // Of datagrams.
-    std::uint64_t dropped_full = 0;                            // Rule 4; a batch may be dropped in part.
+    std::uint64_t dropped_full = 0;                            // A batch may be dropped in part.
     std::uint64_t dropped_too_large = 0;                       // Longer than a frame can hold.
-    std::uint64_t dropped_pongs = 0;                           // Rule 4.
+    std::uint64_t dropped_pongs = 0;
     RelayClientCounters& operator+=(const RelayClientCounters& other);
 };
 
@@ -88,9 +88,8 @@ public:
 
     // Once accepted; before, datagrams are dropped.
     void send(const wire::RelayDatagrams& datagrams);
-    // Rule 7, for each send(). True: a ping went out, so next_deadline() has changed.
+    // Called after each send(). True: a ping went out, so next_deadline() has changed.
     [[nodiscard]] bool note_sent(base::TimePoint now);
-    // Rule 3.
     void check(base::TimePoint now);
 
     // What is to be written to the connection; sent() takes away what was written.
@@ -107,7 +106,7 @@ private:
         base::TimePoint sent;
         base::Duration timeout;
         std::optional<base::Duration> round_trip = std::nullopt;  // Once the pong came.
-        bool forwards = false;                                    // Rule 6: or it need not prove that.
+        bool forwards = false;                                    // Or it need not prove that.
     };
 
     std::optional<RelayClientEvent> finish_upgrade();
@@ -137,7 +136,7 @@ private:
     base::TimePoint heard_;      // When the relay sent something last.
     base::TimePoint next_ping_;  // Before the client is accepted: the end of its patience.
     std::optional<Ping> ping_;
-    std::size_t unanswered_ = 0;        // Rule 7: sends since `heard_`,
+    std::size_t unanswered_ = 0;        // Sends since `heard_`,
     base::TimePoint unanswered_since_;  // and when the first one was.
     bool displaced_ = false;            // Another connection gets what is for our key.
     std::optional<base::Duration> round_trip_;

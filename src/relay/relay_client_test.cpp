@@ -245,7 +245,7 @@ TEST(RelayClientTest, ClientsOfARelayThatWasAwayComeBackSoonAndNotAtOnce) {
     EXPECT_LE(later.back(), 16s);
 }
 
-TEST(RelayClientTest, ARelayThatIsSilentWhileWeSendIsPingedEarly) {  // Rule 7.
+TEST(RelayClientTest, ARelayThatIsSilentWhileWeSendIsPingedEarly) {
     MemoryRelay relay;
     RelayClient& client = relay.connect(1).client;
     const base::TimePoint start = *client.next_deadline() - RelayClientConfig{}.ping_interval;

@@ -66,7 +66,6 @@ void RelayServer::enter(Line& line, Client& client, base::TimePoint now) {
     line.last = &client;
 }
 
-// Rule 5.
 bool RelayServer::takes_what_waits(Client& client) {
     return std::exchange(client.moved, false) || !client.queue;
 }
@@ -100,7 +99,6 @@ std::optional<RelayClientRef> RelayServer::connect(base::TimePoint now, const ba
     return ref;
 }
 
-// Rule 9.
 bool RelayServer::make_room(const base::SocketAddr& from) {
     const auto client = hosts_.newest_of_largest(from);
     if (!client) return false;
@@ -135,7 +133,6 @@ void RelayServer::put(RelayClientRef ref, std::span<std::uint8_t> input, base::T
     }
     client->reader.put(input);
     take_messages(*client);
-    // Rule 4.
     if (client->phase == Phase::proving && (client->greeting->bytes += input.size()) > wire::kHttpHeadMax)
         fail(*client, "too many bytes came before the proof of the key");
 }
@@ -200,7 +197,6 @@ void RelayServer::forward(Client& from, const WebSocketMessage& message, const w
     counters_.bytes_forwarded += frame.size();
 }
 
-// Rule 8.
 void RelayServer::note_recipient(Client& from, const Client& to) {
     const auto at = std::lower_bound(from.recipients.begin(), from.recipients.end(), to.ref);
     if (at != from.recipients.end() && *at == to.ref) return;
@@ -302,7 +298,7 @@ void RelayServer::end_now(Client& client) {
     leave_key(client);
 }
 
-// Rule 2: out of the chain of the connections with its key, if it is there.
+// Out of the chain of the connections with its key, if it is there.
 void RelayServer::leave_key(Client& client) {
     const auto it = by_id_.find(client.id);
     if (it == by_id_.end()) return;

@@ -24,7 +24,7 @@
 //  6. A client whose bytes pass its rate, or the rate of all, is not read until it is below again; is_paused() says so,
 //     and take_resumed() when that ends. Each takes its turn with what one read gives.
 //  7. Who began a message has `message_timeout` to end it. Half messages together have half of `queued_bytes_max`;
-//     beyond, the oldest one's client makes room. What they have, rule 3 lacks.
+//     beyond, the oldest one's client makes room. They count against the limit of all queues.
 //  8. When a client is gone, those it sent datagrams to are told, at most kRecipientsMax of them.
 //  9. With `clients_max` connections, the host with the most makes room for others (HostShares).
 
@@ -87,18 +87,18 @@ struct RelayServerCounters {
     std::uint64_t wrong_signatures = 0;   // Of version 3, among `denied`: the client may know the relay by another URL.
     std::uint64_t lost_upgrades = 0;      // Among `greetings_failed`: see has_lost_upgrade().
     std::uint64_t greetings_failed = 0;   // Too late, broken, or no relay client.
-    std::uint64_t greetings_dropped = 0;  // Rule 4: made room.
+    std::uint64_t greetings_dropped = 0;  // Made room.
     std::uint64_t refused_full = 0;       // Beyond clients_max.
-    std::uint64_t crowded_out = 0;        // Rule 9: made room.
+    std::uint64_t crowded_out = 0;        // Made room.
     std::uint64_t broken = 0;             // Clients that broke the protocol.
-    std::uint64_t silent = 0;             // Rule 5.
-    std::uint64_t stuck = 0;              // Rule 3: took nothing while all memory was taken.
-    std::uint64_t unfinished = 0;         // Rule 7.
-    std::uint64_t displaced = 0;          // Rule 2.
-    std::uint64_t pauses = 0;             // Rule 6.
+    std::uint64_t silent = 0;
+    std::uint64_t stuck = 0;  // Took nothing while all memory was taken.
+    std::uint64_t unfinished = 0;
+    std::uint64_t displaced = 0;
+    std::uint64_t pauses = 0;
     std::uint64_t frames_in = 0, bytes_in = 0, frames_forwarded = 0, bytes_forwarded = 0;
-    std::uint64_t dropped_unknown = 0;  // Rule 1.
-    std::uint64_t dropped_full = 0;     // Rule 3.
+    std::uint64_t dropped_unknown = 0;
+    std::uint64_t dropped_full = 0;
     std::uint64_t notices_dropped =
         0;  // That a peer is gone: beyond kRecipientsMax, or of a client that does not read.
 };
@@ -124,7 +124,7 @@ public:
     // guesses: a client that offers version 2 gets that, because a reverse proxy hides which URL the client uses.
     void set_urls(const std::vector<wire::RelayUrl>& urls);
 
-    // A connection that is open; nothing if there are too many. Rule 9: until those that make room are disconnected,
+    // A connection that is open; nothing if there are too many. Until those that make room are disconnected,
     // there may be more than `clients_max`.
     std::optional<RelayClientRef> connect(base::TimePoint now, const base::SocketAddr& from = {});
     // Its socket is closed, or will be now. Others with the same ref find nothing from here on.
@@ -134,7 +134,7 @@ public:
     void put(RelayClientRef client, std::span<std::uint8_t> input, base::TimePoint now);
     // Clients that the last put() had frames for, which lie in its input.
     [[nodiscard]] const std::vector<RelayClientRef>& fresh() const { return fresh_; }
-    // settle() would drop some of what waits for it. Rule 3.
+    // settle() would drop some of what waits for it.
     [[nodiscard]] bool lacks_room(RelayClientRef client) const;
     void settle();
 
@@ -146,7 +146,7 @@ public:
     // Clients whose connection is to be closed now.
     [[nodiscard]] std::vector<RelayClientRef> take_ended() { return std::exchange(ended_, {}); }
 
-    // Rule 6; also when only its last frames are to be sent.
+    // Also when only its last frames are to be sent.
     [[nodiscard]] bool is_paused(RelayClientRef client) const;
     [[nodiscard]] std::vector<RelayClientRef> take_resumed() { return std::exchange(resumed_, {}); }
 
@@ -162,7 +162,7 @@ public:
     [[nodiscard]] std::size_t connections() const { return connections_; }
     [[nodiscard]] std::size_t clients() const { return by_id_.size(); }
     [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
-    [[nodiscard]] std::size_t unfinished_bytes() const { return unfinished_bytes_; }  // Rule 7.
+    [[nodiscard]] std::size_t unfinished_bytes() const { return unfinished_bytes_; }
     [[nodiscard]] const RelayServerCounters& counters() const { return counters_; }
     // In the text format of OpenMetrics.
     [[nodiscard]] std::string metrics() const;

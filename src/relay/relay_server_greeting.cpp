@@ -158,7 +158,6 @@ void RelayServer::admit(Client& client) {
     client.older = newest;
     newest = &client;
     if (client.older == nullptr) return;
-    // Rule 2.
     ++counters_.displaced;
     write(*client.older, wire::RelayStatus::connected_elsewhere);
     std::size_t count = 1;

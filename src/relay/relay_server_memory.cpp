@@ -14,7 +14,6 @@ constexpr std::size_t kSpareBytesMax = 64U * 1024U;
 
 }  // namespace
 
-// Rule 3.
 std::size_t RelayServer::limit_of(const Client& client) const {
     const std::size_t others = queued_bytes_ - client.counted_bytes + unfinished_bytes_;
     const std::size_t left = config_.queued_bytes_max - std::min(others, config_.queued_bytes_max);
@@ -40,7 +39,7 @@ void RelayServer::count_queued(Client& client) {
     if (queued_bytes_ > config_.queued_bytes_max && !sweep_at_) sweep_at_ = now_ + kStuckFor;
 }
 
-// Rule 3: ends those who took nothing since the last time.
+// Ends those who took nothing since the last time.
 void RelayServer::sweep() {
     sweep_at_.reset();
     if (queued_bytes_ <= config_.queued_bytes_max) return;
@@ -70,7 +69,7 @@ void RelayServer::drop_queue(Client& client) {
     count_queued(client);
 }
 
-// Rule 7. Control frames may come between the parts of a message, and do not make it younger.
+// Control frames may come between the parts of a message, and do not make it younger.
 void RelayServer::count_unfinished(Client& client) {
     if (client.phase == Phase::ended) return;
     const std::size_t bytes = client.reader.held_bytes();

@@ -9,7 +9,6 @@ namespace grapevine::relay {
 
 namespace {
 
-// Rule 1.
 std::string host_of(const wire::RelayUrl& relay) {
     const std::string host = wire::relay_place(relay).host;
     if (host.find(':') == std::string::npos) return host.substr(0, host.find_last_not_of('.') + 1);

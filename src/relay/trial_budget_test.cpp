@@ -25,7 +25,7 @@ protected:
     base::TimePoint now_ = base::TimePoint{} + 100s;
 };
 
-TEST_F(TrialBudgetTest, OfOneHostAFewUrlsAreTriedAtATime) {  // Rule 1.
+TEST_F(TrialBudgetTest, OfOneHostAFewUrlsAreTriedAtATime) {
     EXPECT_EQ(tried("victim.example", 100), 8U);
     EXPECT_EQ(tried("victim.example", 100), 8U) << "the same ones";
     EXPECT_FALSE(budget_.may_try(url("victim.example.", 200), now_)) << "the same name";
@@ -38,7 +38,7 @@ TEST_F(TrialBudgetTest, OfOneHostAFewUrlsAreTriedAtATime) {  // Rule 1.
     EXPECT_EQ(tried("[2001:db8:1:3::1]", 5), 5U);
 }
 
-TEST_F(TrialBudgetTest, ManyNamesForOneHostShareABudget) {  // Rule 2.
+TEST_F(TrialBudgetTest, ManyNamesForOneHostShareABudget) {
     const auto tried_of = [&](const std::string& prefix) {
         std::size_t allowed = 0;
         for (int n = 0; n < 1000; ++n)
@@ -50,7 +50,7 @@ TEST_F(TrialBudgetTest, ManyNamesForOneHostShareABudget) {  // Rule 2.
     EXPECT_EQ(tried_of("b"), 10U);
 }
 
-TEST_F(TrialBudgetTest, ARelayThatWorksKeepsItsPlace) {  // Rule 3.
+TEST_F(TrialBudgetTest, ARelayThatWorksKeepsItsPlace) {
     EXPECT_EQ(tried("relay.example"), 1U);
     budget_.worked(url("relay.example"), now_);
     now_ += 23h;
@@ -60,7 +60,7 @@ TEST_F(TrialBudgetTest, ARelayThatWorksKeepsItsPlace) {  // Rule 3.
     EXPECT_TRUE(budget_.may_try(url("relay.example"), now_));
 }
 
-TEST_F(TrialBudgetTest, WhatIsKnownIsLimited) {  // Rule 4.
+TEST_F(TrialBudgetTest, WhatIsKnownIsLimited) {
     TrialBudgetConfig config;
     config.urls_max = 3;
     budget_ = TrialBudget(config);

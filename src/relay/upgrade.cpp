@@ -163,9 +163,9 @@ std::string_view token_of(const wire::HttpHead& request) {
     const std::string_view authorization = request.field("authorization");
     if (wire::same_letters(authorization.substr(0, kBearer.size()), kBearer))
         return authorization.substr(kBearer.size());
-    const std::size_t question = request.second.find('?');
-    if (question == std::string_view::npos) return {};
-    std::string_view rest = request.second.substr(question + 1);
+    const std::size_t mark = request.second.find('?');
+    if (mark == std::string_view::npos) return {};
+    std::string_view rest = request.second.substr(mark + 1);
     while (!rest.empty()) {
         const std::string_view part = rest.substr(0, rest.find('&'));
         if (part.starts_with("token=")) return part.substr(6);

@@ -27,10 +27,10 @@ TEST(ClosedMesh, ItsMembersFindEachOther) {
     cluster.run_for(30s);
     EXPECT_TRUE(cluster.converged(all)) << "and stay together";
     for (const std::size_t i : all) {
-        EXPECT_EQ(cluster.figure(i, "admission.members"), all.size() - 1) << "each by its ticket";
-        EXPECT_EQ(cluster.figure(i, "admission.strangers"), 0U);
-        EXPECT_EQ(cluster.figure(i, "admission.held_dropped"), 0U);
-        EXPECT_EQ(cluster.figure(i, "mesh.refused_outsider"), 0U);
+        EXPECT_EQ(cluster.counter(i, "admission.members"), all.size() - 1) << "each by its ticket";
+        EXPECT_EQ(cluster.counter(i, "admission.strangers"), 0U);
+        EXPECT_EQ(cluster.counter(i, "admission.held_dropped"), 0U);
+        EXPECT_EQ(cluster.counter(i, "mesh.refused_outsider"), 0U);
     }
 }
 
@@ -57,7 +57,7 @@ TEST_P(Outsiders, LearnNothingAndAreCounted) {
     ClosedCluster cluster(3);
     const auto all = cluster.add_members(4);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
-    const auto before = cluster.figure(0, "admission.denied." + GetParam().cause);
+    const auto before = cluster.counter(0, "admission.denied." + GetParam().cause);
     const std::size_t outsider = cluster.add(
         "mesh1", "compute", {0, 1},
         [&](Config& config, const base::EndpointId& id) { testing::close_mesh(config, GetParam().ticket(id)); });
@@ -65,8 +65,8 @@ TEST_P(Outsiders, LearnNothingAndAreCounted) {
     EXPECT_EQ(cluster.stack(outsider).node().directory(cluster.now()).size(), 1U) << "it knows itself alone";
     EXPECT_TRUE(cluster.stack(outsider).neighbors(cluster.now()).empty());
     EXPECT_TRUE(cluster.converged(all)) << "nobody knows it";
-    EXPECT_GT(cluster.figure(0, "admission.denied." + GetParam().cause), before);
-    EXPECT_GT(cluster.figure(0, "mesh.refused_outsider"), 0U);
+    EXPECT_GT(cluster.counter(0, "admission.denied." + GetParam().cause), before);
+    EXPECT_GT(cluster.counter(0, "mesh.refused_outsider"), 0U);
     bool told = false;
     for (const auto& event : cluster.member(0).events)
         if (const auto* news = std::get_if<AdmissionNews>(&event)) told = told || news->event == AdmissionEvent::denied;
@@ -123,7 +123,7 @@ TEST(ClosedMesh, RevocationPutsAMemberOutEverywhereAtOnce) {
     std::erase(rest, 5U);
     EXPECT_TRUE(cluster.converged(rest));
     for (const std::size_t i : rest) {
-        EXPECT_EQ(cluster.figure(i, "admission.lists_accepted"), 1U);
+        EXPECT_EQ(cluster.counter(i, "admission.lists_accepted"), 1U);
         const auto& events = cluster.member(i).events;
         EXPECT_TRUE(std::any_of(events.begin(), events.end(), [](const Event& event) {
             return std::holds_alternative<RevocationsLearned>(event);
@@ -139,7 +139,7 @@ TEST(ClosedMesh, ANewcomerLearnsWhoIsRevokedWithItsFirstSession) {
     cluster.settle(0);
     cluster.run_for(1s);
     const std::size_t late = cluster.add_member("broker", {2});
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.figure(late, "admission.lists_accepted") == 1; }, 5s));
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.counter(late, "admission.lists_accepted") == 1; }, 5s));
 }
 
 TEST(ClosedMesh, ATicketThatExpiresEndsItsHoldersStay) {
@@ -154,7 +154,7 @@ TEST(ClosedMesh, ATicketThatExpiresEndsItsHoldersStay) {
     everybody.push_back(brief);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(everybody); }, kLong));
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, 125s));
-    EXPECT_GT(cluster.figure(0, "admission.expired"), 0U);
+    EXPECT_GT(cluster.counter(0, "admission.expired"), 0U);
     cluster.run_for(30s);
     EXPECT_TRUE(cluster.converged(all));
 }
@@ -175,7 +175,7 @@ TEST(ClosedMesh, ANewTicketInTimeIsAsIfNothingHadBeen) {
     cluster.settle(brief);
     cluster.run_for(150s);
     EXPECT_TRUE(cluster.converged(all));
-    EXPECT_EQ(cluster.figure(0, "admission.put_out"), 0U);
+    EXPECT_EQ(cluster.counter(0, "admission.put_out"), 0U);
     EXPECT_FALSE(cluster.stack(brief).services()->admission.set_admission(authority().id(), {1, 2}, cluster.now()))
         << "all or nothing";
 }
@@ -252,7 +252,7 @@ TEST(ClosedMesh, ANodeThatIsAdmittedAnewComesBackOverALinkThatWasKept) {
         [&] { return cluster.converged(all) && !cluster.stack(1).neighbors(cluster.now()).empty(); }, 30s));
 }
 
-// Rule 10 of services/admission/mesh_admission.hpp, with a look at every directory all the time.
+// Looks at every directory all the time.
 TEST(ClosedMesh, ChangesItsAuthorityWhileEverybodyKnowsEverybody) {
     ClosedCluster cluster(10);
     const auto all = cluster.add_members(7);
@@ -281,7 +281,7 @@ TEST(ClosedMesh, ChangesItsAuthorityWhileEverybodyKnowsEverybody) {
     cluster.run_for(60s);
     EXPECT_TRUE(cluster.converged(all));
     for (const std::size_t i : all)
-        EXPECT_EQ(cluster.figure(i, "admission.put_out"), 0U);
+        EXPECT_EQ(cluster.counter(i, "admission.put_out"), 0U);
     const std::size_t late = cluster.add_member("broker", {0});
     cluster.run_for(30s);
     EXPECT_TRUE(cluster.converged(all)) << "a ticket of the former authority is worth nothing";

@@ -74,9 +74,9 @@ public:
             all.push_back(add_member(all.size() % 2 == 0 ? "broker" : "gateway", {0}));
         return all;
     }
-    std::uint64_t figure(std::size_t index, std::string_view name) {
-        for (const auto& figure : stack(index).named_counters())
-            if (figure.name == name) return figure.value;
+    std::uint64_t counter(std::size_t index, std::string_view name) {
+        for (const auto& counter : stack(index).named_counters())
+            if (counter.name == name) return counter.value;
         return ~std::uint64_t{0};
     }
     // Whether whoever runs this member was told of such an event, in words that hold `text`.

@@ -80,7 +80,7 @@ protected:
 TEST_F(ClosedFabric, AVisitorWithATicketAsksAndDelivers) {
     EXPECT_EQ(send(1, "mesh2.broker"), Ending::acknowledged);
     EXPECT_TRUE(handled_.contains(cluster_.stack(1).id()));
-    EXPECT_GT(cluster_.figure(4, "mesh.visitors_greeted"), 0U);
+    EXPECT_GT(cluster_.counter(4, "mesh.visitors_greeted"), 0U);
     EXPECT_EQ(cluster_.stack(1).node().directory(cluster_.now()).size(), 3U) << "it is in no other directory";
 }
 
@@ -88,7 +88,8 @@ TEST_F(ClosedFabric, WithoutATicketNothingIsDelivered) {
     const Ending ending = send(2, "mesh2.broker");
     EXPECT_NE(ending, Ending::acknowledged);
     EXPECT_TRUE(handled_.empty());
-    EXPECT_GT(cluster_.figure(4, "admission.denied.no_ticket") + cluster_.figure(3, "admission.denied.no_ticket"), 0U);
+    EXPECT_GT(cluster_.counter(4, "admission.denied.no_ticket") + cluster_.counter(3, "admission.denied.no_ticket"),
+              0U);
 }
 
 TEST_F(ClosedFabric, AGatewayWithoutATicketIsToldThatItIsRefused) {
@@ -117,7 +118,7 @@ TEST_F(ClosedFabric, ARevokedVisitorIsPutOut) {
     handled_.clear();
     EXPECT_NE(send(1, "mesh2.broker"), Ending::acknowledged);
     EXPECT_TRUE(handled_.empty());
-    EXPECT_GT(cluster_.figure(3, "admission.denied.revoked") + cluster_.figure(4, "admission.denied.revoked"), 0U);
+    EXPECT_GT(cluster_.counter(3, "admission.denied.revoked") + cluster_.counter(4, "admission.denied.revoked"), 0U);
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ public:
 private:
     std::optional<base::TimePoint> until_;
     base::Duration length_ = kSilenceFirst;
-    std::uint64_t contests_ = 0;  // Of the twin when the last silence began.
+    std::uint64_t contests_ = 0;  // Of the duplicate when the last silence began.
 };
 
 }  // namespace grapevine::stack

@@ -1,4 +1,4 @@
-// Names of other meshes between whole stacks: the backbone's topic, questions to gateways, deliveries to who was found.
+// Names of other meshes between whole stacks: the backbone's topic, queries to gateways, deliveries to who was found.
 
 #include <algorithm>
 #include <set>
@@ -45,17 +45,16 @@ protected:
                   base::Admitted::yes);
     }
 
-    // The end of one question.
+    // The end of one query.
     fabric::Outcome ask(std::size_t index, const std::string& name, base::Duration time = 6s) {
         auto& member = cluster_.member(index);
         member.events.clear();
-        const auto question = member.stack->services()->lookup.ask(name, cluster_.now() + time, cluster_.now());
+        const auto query = member.stack->services()->lookup.ask(name, cluster_.now() + time, cluster_.now());
         cluster_.settle(index);
         const fabric::Done* done = nullptr;
         const auto ended = [&] {
             for (const auto& event : member.events)
-                if (const auto* e = report_in<fabric::Done, FabricReport>(event); e && e->question == question)
-                    done = e;
+                if (const auto* e = report_in<fabric::Done, FabricReport>(event); e && e->query == query) done = e;
             return done != nullptr;
         };
         EXPECT_TRUE(cluster_.run_until(ended, time + 1s)) << name;
@@ -99,7 +98,7 @@ protected:
         }
     }
 
-    std::uint64_t figure(std::size_t index, std::string_view name) {
+    std::uint64_t counter(std::size_t index, std::string_view name) {
         for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == name) return f.value;
         return 0;
@@ -144,14 +143,14 @@ TEST_F(Fabric, WhatIsNotThereIsSaid) {
 TEST_F(Fabric, AMessageGoesStraightToANodeOfAnotherMesh) {
     std::vector<std::uint64_t> before;
     for (std::size_t i = 0; i < cluster_.size(); ++i)
-        before.push_back(figure(i, "delivery.frames_received"));
+        before.push_back(counter(i, "delivery.frames_received"));
     const auto end = send("mesh2.broker");
     EXPECT_EQ(end.ending, Ending::acknowledged);
     ASSERT_EQ(handlers_.size(), 1U);
     EXPECT_EQ(end.peer, cluster_.stack(*handlers_.begin()).id());
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
         const bool took_part = i == kCaller || handlers_.contains(i);
-        EXPECT_EQ(figure(i, "delivery.frames_received") > before[i], took_part) << "no third node carries it: " << i;
+        EXPECT_EQ(counter(i, "delivery.frames_received") > before[i], took_part) << "no third node carries it: " << i;
     }
     EXPECT_EQ(send("mesh9.broker").ending, Ending::unknown_mesh);
     EXPECT_EQ(send("mesh2.registry").ending, Ending::no_such_node);
@@ -162,7 +161,7 @@ TEST_F(Fabric, NoMeshHearsTheOthersGossip) {
     cluster_.run_for(90s);
     EXPECT_TRUE(converged()) << "each directory holds exactly its own mesh";
     for (std::size_t i : {2U, 3U, 6U, 7U, 8U})
-        EXPECT_EQ(figure(i, "gossip.unknown_topic"), 0U) << i;
+        EXPECT_EQ(counter(i, "gossip.unknown_topic"), 0U) << i;
     EXPECT_TRUE(knows(0, "mesh2") && knows(1, "mesh2") && knows(4, "mesh1") && knows(5, "mesh1"));
 }
 

@@ -50,8 +50,8 @@ TEST_F(HostileStreams, AStreamForANameThatNobodyServesIsRefused) {
     const auto stream = send(connection, kBidi, wire::encode(open_stream(1, "no.such.service")), false);
     ASSERT_TRUE(outcome(stream));
     EXPECT_EQ(outcome(stream)->code, wire::OutcomeCode::refused);
-    EXPECT_EQ(figure("delivery.no_handler"), 1U);
-    EXPECT_EQ(figure("streams.live"), 0U);
+    EXPECT_EQ(counter("delivery.no_handler"), 1U);
+    EXPECT_EQ(counter("streams.live"), 0U);
     EXPECT_FALSE(closed(connection));
 }
 
@@ -62,7 +62,7 @@ TEST_F(HostileStreams, OpenStreamWhereItHasNoPlaceEndsTheConnection) {
     (void)attacker_.write(connection, stream, wire::encode(open_stream(2)), false);
     exchange();
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(figure("delivery.violations"), 1U);
+    EXPECT_EQ(counter("delivery.violations"), 1U);
     expect_still_serving();
 }
 
@@ -77,8 +77,8 @@ TEST_F(HostileStreams, WhoGoesOnBeforeItIsTakenLosesItsSession) {
         exchange();
         EXPECT_TRUE(closed(connection)) << later;
     }
-    EXPECT_EQ(figure("streams.violations"), 2U);
-    EXPECT_EQ(figure("streams.live"), 0U);
+    EXPECT_EQ(counter("streams.violations"), 2U);
+    EXPECT_EQ(counter("streams.live"), 0U);
     expect_still_serving();
 }
 
@@ -87,7 +87,7 @@ TEST_F(HostileStreams, AStreamThatDoesNotSayWhomItIsForIsReset) {
     const base::Bytes whole = wire::encode(open_stream(1));
     send(connection, kBidi, base::ByteView(whole).first(whole.size() - 1), false);
     run_for(services::kStreamHeadMax + 1s);
-    EXPECT_EQ(figure("streams.timeouts"), 1U);
+    EXPECT_EQ(counter("streams.timeouts"), 1U);
     EXPECT_EQ(ledger_[telemetry::Kind::byte_stream].alive(), 0U);
     EXPECT_FALSE(closed(connection));
 }
@@ -96,7 +96,7 @@ TEST_F(HostileStreams, ALengthOverTheLimitEndsTheConnection) {
     const auto connection = greet();
     send(connection, kBidi, base::Bytes{0x33, 0xff, 0xff, 0x7f}, false);
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(figure("streams.violations"), 1U);
+    EXPECT_EQ(counter("streams.violations"), 1U);
 }
 
 TEST_F(HostileStreams, AFloodOfThemIsBoundedAndToldSo) {
@@ -105,8 +105,8 @@ TEST_F(HostileStreams, AFloodOfThemIsBoundedAndToldSo) {
     std::vector<quic::StreamRef> streams;
     for (std::uint64_t i = 1; i <= 60; ++i)
         streams.push_back(send(connection, kBidi, wire::encode(open_stream(i)), false));
-    EXPECT_EQ(figure("streams.live"), services::kByteStreamsOfPeer);
-    EXPECT_EQ(figure("streams.busy_peer"), 60 - services::kByteStreamsOfPeer);
+    EXPECT_EQ(counter("streams.live"), services::kByteStreamsOfPeer);
+    EXPECT_EQ(counter("streams.busy_peer"), 60 - services::kByteStreamsOfPeer);
     EXPECT_EQ(take_all(), services::kByteStreamsOfPeer);
     ASSERT_TRUE(outcome(streams.front()) && outcome(streams.back()));
     EXPECT_EQ(outcome(streams.front())->code, wire::OutcomeCode::acknowledged);
@@ -142,7 +142,7 @@ TEST_F(HostileStreams, AskedForTwiceOrWithoutAnEndNothingIsLeft) {
     const auto connection = greet();
     send(connection, kBidi, wire::encode(open_stream(1)), false);
     run_for(services::kStreamAnswerMax + 1s);  // Nobody answers.
-    EXPECT_EQ(figure("streams.live"), 0U);
+    EXPECT_EQ(counter("streams.live"), 0U);
     send(connection, kBidi, wire::encode(open_stream(2)), false);
     send(connection, kBidi, wire::encode(open_stream(2)), false);
     EXPECT_TRUE(closed(connection));
@@ -178,7 +178,7 @@ TEST_F(HostileStreams, APayloadThatIsNotWhatWasAnnouncedEndsTheConnection) {
     send(twice, kBidi, followed(large(4, 1000), 10), false);
     send(twice, kBidi, followed(large(4, 1000), 10), false);
     EXPECT_TRUE(closed(twice));
-    EXPECT_EQ(figure("payloads.violations"), 4U);
+    EXPECT_EQ(counter("payloads.violations"), 4U);
     expect_still_serving();
 }
 
@@ -189,14 +189,14 @@ TEST_F(HostileStreams, PayloadsThatNeverComeAreBoundedAndForgotten) {
     constexpr auto kLargest = static_cast<std::uint32_t>(wire::kLargePayloadMax);
     for (std::uint64_t i = 1; i <= 20; ++i)
         streams.push_back(send(connection, kBidi, followed(large(i, kLargest), 100), false));
-    EXPECT_LE(figure("delivery.large_bytes"), delivery::InboxConfig{}.sender_large_bytes_max);
-    EXPECT_EQ(figure("delivery.busy.payloads"), 18U);
+    EXPECT_LE(counter("delivery.large_bytes"), delivery::InboxConfig{}.sender_large_bytes_max);
+    EXPECT_EQ(counter("delivery.busy.payloads"), 18U);
     ASSERT_TRUE(outcome(streams.back()));
     EXPECT_EQ(outcome(streams.back())->code, wire::OutcomeCode::busy);
     EXPECT_FALSE(outcome(streams.front()));
     run_for(delivery::kDeadlineMax + 1s);
-    EXPECT_EQ(figure("delivery.large_bytes"), 0U);
-    EXPECT_EQ(figure("delivery.handed_over"), 0U);
+    EXPECT_EQ(counter("delivery.large_bytes"), 0U);
+    EXPECT_EQ(counter("delivery.handed_over"), 0U);
     EXPECT_EQ(ledger_[telemetry::Kind::byte_stream].alive(), 0U);
     expect_still_serving();
 }

@@ -15,7 +15,7 @@ using namespace testing;
 TEST_F(Hostile, AGossipHeaderOfTheWrongLengthEndsTheConnection) {
     const auto connection = connect(wire::kGossipAlpn);
     send(connection, kUni, wire::encode_frame(base::Bytes(31)), false);
-    EXPECT_EQ(figure("links.bad_headers"), 1U);
+    EXPECT_EQ(counter("links.bad_headers"), 1U);
     EXPECT_TRUE(closed(connection));
     expect_still_serving();
 }
@@ -23,7 +23,7 @@ TEST_F(Hostile, AGossipHeaderOfTheWrongLengthEndsTheConnection) {
 TEST_F(Hostile, AFrameLengthOverTheLimitEndsTheStreamOnly) {
     const auto connection = connect(wire::kGossipAlpn);
     send(connection, kUni, stream_of({{0x00, 0x00, 0x10, 0x01}}), false);
-    EXPECT_EQ(figure("links.bad_frames"), 1U);
+    EXPECT_EQ(counter("links.bad_frames"), 1U);
     EXPECT_FALSE(closed(connection));
     expect_still_serving();
 }
@@ -31,14 +31,14 @@ TEST_F(Hostile, AFrameLengthOverTheLimitEndsTheStreamOnly) {
 TEST_F(Hostile, GarbageInAFrameEndsTheStreamOnly) {
     const auto connection = connect(wire::kGossipAlpn);
     send(connection, kUni, stream_of({wire::encode_frame(base::Bytes{0x07, 0x55})}), false);
-    EXPECT_EQ(figure("links.bad_frames"), 1U);
+    EXPECT_EQ(counter("links.bad_frames"), 1U);
     EXPECT_FALSE(closed(connection));
 }
 
 TEST_F(Hostile, ABidirectionalGossipStreamIsRefused) {
     const auto connection = connect(wire::kGossipAlpn);
     send(connection, kBidi, base::Bytes(40), false);
-    EXPECT_EQ(figure("links.bad_headers"), 1U);
+    EXPECT_EQ(counter("links.bad_headers"), 1U);
     expect_still_serving();
 }
 
@@ -46,7 +46,7 @@ TEST_F(Hostile, MoreTopicStreamsThanAllowedAreRefused) {
     const auto connection = connect(wire::kGossipAlpn);
     for (std::size_t i = 0; i < transport::kTopicStreamsMax + 5; ++i)
         send(connection, kUni, base::Bytes{0}, false);
-    EXPECT_EQ(figure("links.bad_headers"), 5U);
+    EXPECT_EQ(counter("links.bad_headers"), 5U);
 }
 
 TEST_F(Hostile, AForgedIdOfAMessageIsCountedAndNotDelivered) {
@@ -54,11 +54,11 @@ TEST_F(Hostile, AForgedIdOfAMessageIsCountedAndNotDelivered) {
     const wire::Gossip forged{base::MessageId{}, base::to_bytes("content"), {wire::ScopeKind::swarm, {}}};
     send(connection, kUni,
          stream_of({frame_of(wire::MembershipMessage{wire::Join{}}), frame_of(wire::BroadcastMessage{forged})}), false);
-    EXPECT_EQ(figure("gossip.spoofed"), 1U);
-    EXPECT_EQ(figure("gossip.deliveries"), 0U);
+    EXPECT_EQ(counter("gossip.spoofed"), 1U);
+    EXPECT_EQ(counter("gossip.deliveries"), 0U);
 }
 
-TEST_F(Hostile, UnsignedMissignedForeignAndReplayedStatementsAreCountedByCause) {
+TEST_F(Hostile, UnsignedMissignedForeignAndReplayedSignedMessagesAreCountedByCause) {
     const auto connection = connect(wire::kGossipAlpn);
     wire::Digest digest;
     digest.mesh = kHostileMesh;
@@ -73,13 +73,14 @@ TEST_F(Hostile, UnsignedMissignedForeignAndReplayedStatementsAreCountedByCause) 
     digest.sequence = wire::Sequence{9};
     const auto older = wire::sign(attacker_key_, digest).envelope;
     send(connection, kUni,
-         stream_of({frame_of(wire::MembershipMessage{wire::Join{}}), gossip_of(base::to_bytes("no statement at all")),
-                    gossip_of(missigned), gossip_of(foreign), gossip_of(good), gossip_of(older)}),
+         stream_of({frame_of(wire::MembershipMessage{wire::Join{}}),
+                    gossip_of(base::to_bytes("no signed message at all")), gossip_of(missigned), gossip_of(foreign),
+                    gossip_of(good), gossip_of(older)}),
          false);
-    EXPECT_EQ(figure("directory.refused.bad_signature"), 1U);
-    EXPECT_EQ(figure("directory.refused.other_mesh"), 1U);
-    EXPECT_EQ(figure("directory.refused.not_newer"), 1U);
-    EXPECT_GE(figure("directory.refused.malformed") + figure("directory.refused.unknown_kind"), 1U);
+    EXPECT_EQ(counter("directory.refused.bad_signature"), 1U);
+    EXPECT_EQ(counter("directory.refused.other_mesh"), 1U);
+    EXPECT_EQ(counter("directory.refused.not_newer"), 1U);
+    EXPECT_GE(counter("directory.refused.malformed") + counter("directory.refused.unknown_kind"), 1U);
     EXPECT_EQ(victim_.node().directory(now_).size(), 2U);
     EXPECT_FALSE(closed(connection));
 }
@@ -88,8 +89,8 @@ TEST_F(Hostile, AFrameBeforeTheHelloEndsTheConnection) {
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Ping{1}), true);
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(figure("mesh.bad_frames"), 1U);
-    EXPECT_EQ(figure("mesh.pings_answered"), 0U);
+    EXPECT_EQ(counter("mesh.bad_frames"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 0U);
     expect_still_serving();
 }
 
@@ -99,19 +100,19 @@ TEST_F(Hostile, ASecondHelloEndsTheConnection) {
     send(connection, kBidi, hello, true);
     send(connection, kBidi, hello, true);
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(figure("mesh.bad_frames"), 1U);
+    EXPECT_EQ(counter("mesh.bad_frames"), 1U);
 }
 
 TEST_F(Hostile, AVisitorIsAnsweredButLearnsNothingOfTheDirectory) {
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, "mesh2", "gateway"}), true);
-    EXPECT_EQ(figure("mesh.visitors_greeted"), 1U);
+    EXPECT_EQ(counter("mesh.visitors_greeted"), 1U);
     for (int i = 0; i < 3; ++i)
         send(connection, kBidi, wire::encode(wire::SyncTurn{}), false);
-    EXPECT_EQ(figure("mesh.refused_visitor"), 3U);
-    EXPECT_EQ(figure("mesh.syncs_served"), 0U);
+    EXPECT_EQ(counter("mesh.refused_visitor"), 3U);
+    EXPECT_EQ(counter("mesh.syncs_served"), 0U);
     send(connection, kBidi, wire::encode(wire::Ping{7}), true);
-    EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 1U);
 }
 
 TEST_F(Hostile, AStreamThatNeverEndsIsReset) {
@@ -119,7 +120,7 @@ TEST_F(Hostile, AStreamThatNeverEndsIsReset) {
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
     send(connection, kBidi, base::Bytes{0x12}, false);  // The tag of an echo, then nothing.
     run_for(transport::kMeshStreamMax + 1s);
-    EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
+    EXPECT_EQ(counter("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
     expect_still_serving();
 }
 
@@ -134,11 +135,11 @@ TEST_F(Hostile, AnExchangeMayTakeManySlowTurnsButNotForEver) {
         run_for(transport::kMeshStreamMax / 2);
         ASSERT_TRUE(attacker_.write(connection, stream, wire::encode(more), false));
         exchange();
-        ASSERT_EQ(figure("sync.open"), 1U);
+        ASSERT_EQ(counter("sync.open"), 1U);
     }
     run_for(transport::kMeshStreamMax / 2 + 1s);
-    EXPECT_EQ(figure("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
-    EXPECT_EQ(figure("sync.open"), 0U);
+    EXPECT_EQ(counter("mesh.stream_timeouts"), 2U) << "this one, and that of the observed address";
+    EXPECT_EQ(counter("sync.open"), 0U);
 }
 
 TEST_F(Hostile, AConnectionWithoutHelloIsClosedWhenIdle) {
@@ -151,10 +152,10 @@ TEST_F(Hostile, ALyingSyncEndsAndIsCounted) {
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
     wire::SyncTurn turn;
-    turn.statements.push_back(base::to_bytes("not a statement"));
+    turn.signed_messages.push_back(base::to_bytes("not a signed message"));
     send(connection, kBidi, wire::encode(turn), false);
-    EXPECT_EQ(figure("sync.failed"), 1U);
-    EXPECT_EQ(figure("sync.open"), 0U);
+    EXPECT_EQ(counter("sync.failed"), 1U);
+    EXPECT_EQ(counter("sync.open"), 0U);
     expect_still_serving();
 }
 
@@ -162,7 +163,7 @@ TEST_F(Hostile, ConnectionsBeyondTheLimitPerPeerAreRefused) {
     for (int i = 0; i < 40; ++i)
         connect(wire::kMeshAlpn);
     EXPECT_LE(ledger_[telemetry::Kind::connection].alive(), quic::Limits{}.connections_per_peer_max);
-    EXPECT_GT(figure("quic.dropped_peer_limit"), 0U);
+    EXPECT_GT(counter("quic.dropped_peer_limit"), 0U);
 }
 
 TEST_F(Hostile, AFrameOfDeliveryThatHasNoPlaceThereEndsTheConnection) {
@@ -173,7 +174,7 @@ TEST_F(Hostile, AFrameOfDeliveryThatHasNoPlaceThereEndsTheConnection) {
         send(connection, kBidi, wire::encode(frame), false);
         EXPECT_TRUE(closed(connection));
     }
-    EXPECT_EQ(figure("delivery.violations"), 2U);
+    EXPECT_EQ(counter("delivery.violations"), 2U);
     expect_still_serving();
 }
 
@@ -198,8 +199,8 @@ TEST_F(Hostile, WhoDoesNotReadOutcomesLosesItsSession) {
         exchange();
     }
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(figure("delivery.violations"), 1U);
-    EXPECT_EQ(figure("delivery.handed_over"), 1U);
+    EXPECT_EQ(counter("delivery.violations"), 1U);
+    EXPECT_EQ(counter("delivery.handed_over"), 1U);
     expect_still_serving();
 }
 
@@ -209,12 +210,12 @@ TEST_F(Hostile, WhatComesOnADeliveryStreamThatWasReplacedIsNotKept) {
     const auto first = send(connection, kBidi, wire::encode(deliver(1, 10)), false);
     send(connection, kBidi, wire::encode(deliver(2, 10)), false);
     const base::Bytes junk(512 * 1024);
-    for (int i = 0; i < 1000 && figure("delivery.bytes_received") < 2 * base::strangers::kHeldBytesMax; ++i) {
+    for (int i = 0; i < 1000 && counter("delivery.bytes_received") < 2 * base::strangers::kHeldBytesMax; ++i) {
         ASSERT_TRUE(attacker_.write(connection, first, junk, false));
         exchange();
     }
-    EXPECT_GE(figure("delivery.bytes_received"), 2 * base::strangers::kHeldBytesMax);
-    EXPECT_EQ(figure("mesh.dropped_unread"), 0U);
+    EXPECT_GE(counter("delivery.bytes_received"), 2 * base::strangers::kHeldBytesMax);
+    EXPECT_EQ(counter("mesh.dropped_unread"), 0U);
 }
 
 TEST_F(Hostile, AStreamWithTheNumberOfAnAcknowledgedMessageEndsTheSession) {
@@ -235,8 +236,8 @@ TEST_F(Hostile, ANoticeWithAWrongSignatureIsNotPassedOn) {
     auto forged = wire::sign(attacker_key_, wire::Notice{1, std::string(kHostileMesh), "broker"}).envelope;
     forged.back() ^= 1U;
     send(connection, kUni, stream_of({frame_of(wire::MembershipMessage{wire::Join{}}), gossip_of(forged)}), false);
-    EXPECT_EQ(figure("links.messages_received"), 2U);
-    EXPECT_EQ(figure("gossip.deliveries"), 0U);
+    EXPECT_EQ(counter("links.messages_received"), 2U);
+    EXPECT_EQ(counter("gossip.deliveries"), 0U);
 }
 
 TEST_F(Hostile, AFloodOfMessagesIsBoundedAndRefused) {
@@ -248,9 +249,9 @@ TEST_F(Hostile, AFloodOfMessagesIsBoundedAndRefused) {
         (void)attacker_.write(connection, stream, wire::encode(deliver(i, 10)), false);
         if (i % 100 == 0) exchange();
     }
-    EXPECT_LE(figure("delivery.open"), delivery::InboxConfig{}.sender_messages_max);
-    EXPECT_GT(figure("delivery.busy.replies"), 0U);  // The room of their replies is reserved.
-    EXPECT_EQ(figure("delivery.accepted") + figure("delivery.busy.replies"), figure("delivery.frames_received"));
+    EXPECT_LE(counter("delivery.open"), delivery::InboxConfig{}.sender_messages_max);
+    EXPECT_GT(counter("delivery.busy.replies"), 0U);  // The room of their replies is reserved.
+    EXPECT_EQ(counter("delivery.accepted") + counter("delivery.busy.replies"), counter("delivery.frames_received"));
     expect_still_serving();
 }
 

@@ -116,10 +116,10 @@ protected:
         return false;
     }
 
-    std::uint64_t figure(std::string_view name) const {
+    std::uint64_t counter(std::string_view name) const {
         for (const auto& f : victim_.named_counters())
             if (f.name == name) return f.value;
-        ADD_FAILURE() << "no figure " << name;
+        ADD_FAILURE() << "no counter " << name;
         return 0;
     }
 
@@ -128,9 +128,9 @@ protected:
         const auto connection = connect(wire::kMeshAlpn);
         send(connection, quic::Direction::bidirectional,
              wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
-        const auto before = figure("mesh.pings_answered");
+        const auto before = counter("mesh.pings_answered");
         send(connection, quic::Direction::bidirectional, wire::encode(wire::Ping{7}), true);
-        EXPECT_EQ(figure("mesh.pings_answered"), before + 1);
+        EXPECT_EQ(counter("mesh.pings_answered"), before + 1);
     }
 
     // A gossip stream of the mesh's topic with these frames behind its header.

@@ -83,18 +83,18 @@ protected:
         EXPECT_TRUE(run_until([&] { return ends_.contains(message); }, limit));
         return ends_[message];
     }
-    std::uint64_t figure(std::size_t index, std::string_view wanted) {
+    std::uint64_t counter(std::size_t index, std::string_view wanted) {
         for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == wanted) return f.value;
-        ADD_FAILURE() << "no figure " << wanted;
+        ADD_FAILURE() << "no counter " << wanted;
         return 0;
     }
     void expect_nothing_left() {
         run_until([] { return false; }, 1s);
         for (std::size_t i = 0; i < cluster_.size(); ++i) {
             EXPECT_EQ(cluster_.stack(i).ledger()[telemetry::Kind::byte_stream].alive(), 0U) << i;
-            EXPECT_EQ(figure(i, "delivery.large_bytes"), 0U) << i;
-            EXPECT_EQ(figure(i, "delivery.waiting_bytes"), 0U) << i;
+            EXPECT_EQ(counter(i, "delivery.large_bytes"), 0U) << i;
+            EXPECT_EQ(counter(i, "delivery.waiting_bytes"), 0U) << i;
         }
     }
 
@@ -121,15 +121,15 @@ TEST_F(Large, TheLargestIsDeliveredWhole) {
     EXPECT_EQ(base::to_text(end.payload), std::to_string(wire::kLargePayloadMax));
     ASSERT_EQ(handled_.size(), 1U);
     EXPECT_EQ(handled_.front(), payload);
-    EXPECT_EQ(figure(0, "payloads.sent"), 1U);
+    EXPECT_EQ(counter(0, "payloads.sent"), 1U);
     expect_nothing_left();
 }
 
 TEST_F(Large, OneByteMoreThanAFrameHoldsIsLarge) {
     EXPECT_EQ(end_of(submit(name(1), pattern(wire::kDeliverPayloadMax))).ending, Ending::acknowledged);
-    EXPECT_EQ(figure(0, "payloads.sent"), 0U);
+    EXPECT_EQ(counter(0, "payloads.sent"), 0U);
     EXPECT_EQ(end_of(submit(name(1), pattern(wire::kDeliverPayloadMax + 1))).ending, Ending::acknowledged);
-    EXPECT_EQ(figure(0, "payloads.sent"), 1U);
+    EXPECT_EQ(counter(0, "payloads.sent"), 1U);
 }
 
 TEST_F(Large, ItArrivesWholeOverALossyNetwork) {
@@ -155,7 +155,7 @@ TEST_F(Large, WhatItsServiceDoesNotTakeIsRefusedBeforeItTravels) {
     EXPECT_EQ(end.ending, Ending::too_large);
     EXPECT_EQ(end.handled, delivery::Handled::no);
     EXPECT_EQ(base::to_text(end.payload), "the handler takes less");
-    EXPECT_LT(figure(1, "payloads.bytes_received"), 2 * kMegabyte);
+    EXPECT_LT(counter(1, "payloads.bytes_received"), 2 * kMegabyte);
     EXPECT_EQ(end_of(submit(name(1), pattern(kMegabyte))).ending, Ending::acknowledged);
     expect_nothing_left();
 }
@@ -169,7 +169,7 @@ TEST_F(Large, ManyAtOnceAllArriveOnce) {
     ASSERT_EQ(handled_.size(), 30U);
     std::sort(handled_.begin(), handled_.end());
     EXPECT_EQ(std::unique(handled_.begin(), handled_.end()), handled_.end());
-    EXPECT_EQ(figure(0, "delivery.written"), 30U);
+    EXPECT_EQ(counter(0, "delivery.written"), 30U);
     expect_nothing_left();
 }
 
@@ -189,21 +189,21 @@ TEST_F(Large, ItDelaysNoSmallOne) {
     EXPECT_EQ(end_of(submit(name(1), pattern(10))).ending, Ending::acknowledged);
     for (std::size_t i = 0; i < 3; ++i)
         submit(name(1), pattern(8 * kMegabyte), {60s, {}, {}});
-    run_until([&] { return figure(1, "payloads.bytes_received") > 4 * kMegabyte; });
-    ASSERT_EQ(figure(1, "payloads.received"), 0U) << "they are on their way";
+    run_until([&] { return counter(1, "payloads.bytes_received") > 4 * kMegabyte; });
+    ASSERT_EQ(counter(1, "payloads.received"), 0U) << "they are on their way";
     const auto began = cluster_.now();
     EXPECT_EQ(end_of(submit(name(1), pattern(10))).ending, Ending::acknowledged);
     EXPECT_LT(cluster_.now() - began, 100ms);
-    EXPECT_EQ(figure(1, "payloads.received"), 0U);
+    EXPECT_EQ(counter(1, "payloads.received"), 0U);
 }
 
 TEST_F(Large, ALostSessionCostsTimeAndNothingElse) {
     const auto message = submit(name(1), pattern(8 * kMegabyte), {60s, {}, {}});
-    ASSERT_TRUE(run_until([&] { return figure(1, "payloads.bytes_received") > kMegabyte; }));
-    ASSERT_EQ(figure(1, "payloads.received"), 0U);
+    ASSERT_TRUE(run_until([&] { return counter(1, "payloads.bytes_received") > kMegabyte; }));
+    ASSERT_EQ(counter(1, "payloads.received"), 0U);
     // Both hold the other for lost, and find each other again.
     cluster_.silence(1);
-    ASSERT_TRUE(run_until([&] { return figure(0, "payloads.live") == 0; }, 60s));
+    ASSERT_TRUE(run_until([&] { return counter(0, "payloads.live") == 0; }, 60s));
     cluster_.unsilence(1);
     const auto end = end_of(message);
     EXPECT_TRUE(end.ending == Ending::acknowledged || end.ending == Ending::deadline || end.ending == Ending::in_doubt);
@@ -213,7 +213,7 @@ TEST_F(Large, ALostSessionCostsTimeAndNothingElse) {
 
 TEST_F(Large, OneThatIsCancelledOnItsWayFreesEverything) {
     const auto message = submit(name(1), pattern(8 * kMegabyte));
-    ASSERT_TRUE(run_until([&] { return figure(1, "payloads.bytes_received") > kMegabyte; }));
+    ASSERT_TRUE(run_until([&] { return counter(1, "payloads.bytes_received") > kMegabyte; }));
     cluster_.stack(0).services()->delivery.cancel(message, cluster_.now());
     cluster_.settle(0);
     EXPECT_EQ(end_of(message).ending, Ending::cancelled);

@@ -35,11 +35,11 @@ protected:
     LaterRelease() : peer_(add_peer(2)), ticket_(signed_by(authority(), ticket_for(peer_.key.id(), 2))) {}
 
     void expect_served(quic::ConnectionRef session) {
-        const std::uint64_t answered = figure("mesh.pings_answered");
+        const std::uint64_t answered = counter("mesh.pings_answered");
         send(peer_, session, kBidi, wire::encode(wire::Ping{7}), true);
-        EXPECT_EQ(figure("mesh.pings_answered"), answered + 1);
+        EXPECT_EQ(counter("mesh.pings_answered"), answered + 1);
         EXPECT_EQ(peer_.closed, 0U);
-        EXPECT_EQ(figure("mesh.bad_frames"), 0U);
+        EXPECT_EQ(counter("mesh.bad_frames"), 0U);
     }
 
     RawPeer& peer_;
@@ -50,7 +50,7 @@ TEST_F(LaterRelease, AStreamThatNobodyKnowsIsResetAndTheSessionGoesOn) {
     const auto session = greet(peer_, ticket_);
     const std::size_t before = peer_.streams_reset;
     send(peer_, session, kBidi, unknown_frame(), false);
-    EXPECT_EQ(figure("mesh.unknown_frames"), 1U);
+    EXPECT_EQ(counter("mesh.unknown_frames"), 1U);
     EXPECT_EQ(peer_.streams_reset, before + 1) << "its sender need not wait";
     expect_served(session);
 }
@@ -66,8 +66,8 @@ TEST_F(LaterRelease, FramesAmongKnownOnesArePassedOver) {
     message.sequence.value = 2;
     send(peer_, session, kBidi, joined({first, unknown_frame(), wire::encode(wire::DeliveryFrame(message))}), false);
     EXPECT_EQ(handled(), 2U);
-    EXPECT_EQ(figure("delivery.unknown_frames"), 1U);
-    EXPECT_EQ(figure("delivery.violations"), 0U);
+    EXPECT_EQ(counter("delivery.unknown_frames"), 1U);
+    EXPECT_EQ(counter("delivery.violations"), 0U);
     expect_served(session);
 }
 
@@ -76,7 +76,7 @@ TEST_F(LaterRelease, AHigherVersionIsGreetedInOurs) {
     wire::Hello hello{2, "mesh1", "gateway", 7, ticket_};
     hello.release = wire::Release{{9, 0, 0}};
     send(peer_, session, kBidi, wire::encode(hello), true);
-    EXPECT_EQ(figure("mesh.members_greeted"), 1U);
+    EXPECT_EQ(counter("mesh.members_greeted"), 1U);
     expect_served(session);
 }
 
@@ -84,7 +84,7 @@ TEST_F(LaterRelease, BeforeTheHelloNothingIsPassedOver) {
     const auto session = connect(peer_, wire::kMeshAlpn);
     send(peer_, session, kBidi, unknown_frame(), false);
     EXPECT_EQ(peer_.closed, 1U);
-    EXPECT_EQ(figure("mesh.bad_frames"), 1U);
+    EXPECT_EQ(counter("mesh.bad_frames"), 1U);
 }
 
 }  // namespace

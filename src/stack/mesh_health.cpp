@@ -96,7 +96,6 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     judge_alone(stack.seeds(now), stack, board, now);
 }
 
-// Rule 7.
 void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const auto [unheard, members] = stack.node().reach();
     if (2 * unheard <= members || !stack.has_neighbor()) {
@@ -110,7 +109,6 @@ void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimeP
                 now);
 }
 
-// Rule 8.
 void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const std::vector<SeedRow> seeds = stack.missed_fabric_seeds(now);
     const auto is_recent = [&](const SeedRow& seed) { return now - *seed.missed_since < kAloneGrace; };
@@ -130,7 +128,7 @@ void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::T
     if (lately >= kTurnedAwayMin) {
         board.raise(HealthCode::strangers, "",
                     "this node turns away many connections that prove nothing; if that is no mass start, somebody "
-                    "attacks it: see the figures quic.dropped_* of 'grapevine status --json'",
+                    "attacks it: see the counters quic.dropped_* of 'grapevine status --json'",
                     now);
     }
     if (now < window_ends_) return;
@@ -163,7 +161,6 @@ bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, bas
     return true;
 }
 
-// Rule 5.
 void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const std::vector<base::EndpointId> members = stack.cut_off(now);
     if (members.empty()) {

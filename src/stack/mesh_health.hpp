@@ -35,9 +35,9 @@
 namespace grapevine::stack {
 
 enum class JoinState : std::uint8_t {
-    joining,  // Rule 1.
-    joined,   // It has a neighbour.
-    first,    // Rule 4.
+    joining,
+    joined,  // It has a neighbour.
+    first,
     alone,
 };
 
@@ -72,7 +72,7 @@ private:
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;
     bool missed_seed_ = false;                              // At the last look with a neighbour.
-    base::TimePoint window_ends_ = base::TimePoint::min();  // Rule 6,
+    base::TimePoint window_ends_ = base::TimePoint::min();  // The current window,
     std::uint64_t turned_away_ = 0;                         // and the count when it began.
 };
 

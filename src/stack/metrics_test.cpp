@@ -1,4 +1,4 @@
-// Every figure of a node is exported, once; and what only metrics show.
+// Every counter of a node is exported, once; and what only metrics show.
 
 #include <map>
 #include <set>
@@ -31,15 +31,15 @@ protected:
     std::vector<telemetry::Metric> metrics;
 };
 
-TEST_F(Metrics, EveryFigureHasItsPlaceAndNoOther) {
+TEST_F(Metrics, EveryCounterHasItsPlaceAndNoOther) {
     const auto topic = *base::TopicId::parse(std::string(64, 'a'));
     ASSERT_TRUE(traced.cluster.stack(0).join_topic(topic, {}, traced.cluster.now()));
-    const auto figures = traced.cluster.stack(0).named_counters();
-    ASSERT_GT(figures.size(), 100U);
-    EXPECT_EQ(telemetry::unmapped(figures), std::vector<std::string>{});
+    const auto counters = traced.cluster.stack(0).named_counters();
+    ASSERT_GT(counters.size(), 100U);
+    EXPECT_EQ(telemetry::unmapped(counters), std::vector<std::string>{});
     std::set<std::string> places;
     std::size_t points = 0;
-    for (const auto& metric : telemetry::metrics_of(figures)) {
+    for (const auto& metric : telemetry::metrics_of(counters)) {
         for (const auto& point : metric.points) {
             std::string place(metric.spec->name);
             for (const auto& attribute : point.attributes)
@@ -48,7 +48,7 @@ TEST_F(Metrics, EveryFigureHasItsPlaceAndNoOther) {
             ++points;
         }
     }
-    EXPECT_EQ(points, figures.size());
+    EXPECT_EQ(points, counters.size());
 }
 
 TEST_F(Metrics, NamesAreOneInstrumentEach) {

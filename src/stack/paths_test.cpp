@@ -1,4 +1,4 @@
-// Whole nodes behind NATs: they find the way to each other, and lose nothing when it changes.
+// Whole nodes behind NATs: they find the path to each other, and lose nothing when it changes.
 
 #include <numeric>
 
@@ -46,10 +46,10 @@ protected:
         };
         return cluster_.run_until(answered, 5s);
     }
-    // The way that `from` sends to `to`; empty: there is no connection.
-    [[nodiscard]] std::string way(std::size_t from, std::size_t to) {
+    // The path that `from` sends to `to`; empty: there is no connection.
+    [[nodiscard]] std::string path_between(std::size_t from, std::size_t to) {
         for (const WhyPath& path : cluster_.stack(from).why(cluster_.stack(to).id().hex(), cluster_.now()).paths)
-            if (path.row.is_active) return path.way;
+            if (path.row.is_active) return path.remote_text;
         return {};
     }
     [[nodiscard]] Obstacle obstacle(std::size_t from, std::size_t to) {
@@ -59,12 +59,12 @@ protected:
     [[nodiscard]] std::uint64_t ports_asked() {
         std::uint64_t sum = 0;
         for (std::size_t node = 0; node < cluster_.size(); ++node)
-            for (const telemetry::NamedCounter& figure : cluster_.stack(node).named_counters())
-                if (figure.name == "guessing.questions") sum += figure.value;
+            for (const telemetry::NamedCounter& counter : cluster_.stack(node).named_counters())
+                if (counter.name == "guessing.challenges") sum += counter.value;
         return sum;
     }
     [[nodiscard]] bool is_direct(std::size_t from, std::size_t to) {
-        return !way(from, to).empty() && way(from, to).find("relay") == std::string::npos;
+        return !path_between(from, to).empty() && path_between(from, to).find("relay") == std::string::npos;
     }
 
     bool has_relay_ = true;
@@ -80,12 +80,12 @@ struct Pair {
 
 class NatPairs : public PathsTest, public ::testing::WithParamInterface<Pair> {};
 
-TEST_P(NatPairs, FindADirectWayWhereThereIsOne) {
+TEST_P(NatPairs, FindADirectPathWhereThereIsOne) {
     build(GetParam().first, GetParam().second);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({gateway_, a_, b_}); }, 10s));
     ASSERT_TRUE(ping(a_, b_));
     const bool found = cluster_.run_until([&] { return is_direct(a_, b_) && is_direct(b_, a_); }, 1s);
-    EXPECT_EQ(found, GetParam().direct) << way(a_, b_) << ", " << way(b_, a_);
+    EXPECT_EQ(found, GetParam().direct) << path_between(a_, b_) << ", " << path_between(b_, a_);
     cluster_.run_for(60s);
     EXPECT_EQ(is_direct(a_, b_), GetParam().direct);
     EXPECT_TRUE(ping(b_, a_));
@@ -117,7 +117,8 @@ TEST_P(GuessedPorts, LeadThroughARouterThatDrawsThem) {
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({gateway_, a_, b_}); }, 10s));
     ASSERT_TRUE(ping(a_, b_));
     ASSERT_TRUE(cluster_.run_until([&] { return is_direct(a_, b_) && is_direct(b_, a_); }, 10s))
-        << way(a_, b_) << ", " << way(b_, a_) << ", " << name(obstacle(a_, b_).kind) << ", " << ports_asked();
+        << path_between(a_, b_) << ", " << path_between(b_, a_) << ", " << name(obstacle(a_, b_).kind) << ", "
+        << ports_asked();
     cluster_.run_for(10s);
     const std::size_t hard = GetParam().first.mapping == paths::kSymmetric.mapping ? a_ : b_;
     EXPECT_EQ(cluster_.stack(hard).side_ports().size(), 1U) << "all but the one that was hit are closed";
@@ -146,7 +147,7 @@ TEST_F(PathsTest, PortsAreGuessedInALargerMeshAsWell) {
         (void)ping(a_, b_);  // Or the connection would end.
         return is_direct(a_, b_) && is_direct(b_, a_);
     };
-    ASSERT_TRUE(cluster_.run_until(is_found, 20s)) << way(a_, b_) << ", " << way(b_, a_);
+    ASSERT_TRUE(cluster_.run_until(is_found, 20s)) << path_between(a_, b_) << ", " << path_between(b_, a_);
     EXPECT_GT(ports_asked(), 0U);
 }
 
@@ -173,7 +174,7 @@ TEST_F(PathsTest, APeerThatRestartsIsReachedByThePortThatWasGuessed) {
     cluster_.restart(a_, {gateway_});
     cluster_.use_relay(a_, kRelay);
     const auto is_found = [&] { return ping(b_, a_) && is_direct(a_, b_) && is_direct(b_, a_); };
-    ASSERT_TRUE(cluster_.run_until(is_found, 20s)) << way(a_, b_) << ", " << way(b_, a_);
+    ASSERT_TRUE(cluster_.run_until(is_found, 20s)) << path_between(a_, b_) << ", " << path_between(b_, a_);
     EXPECT_EQ(cluster_.stack(b_).side_ports(), guessed);
     cluster_.silence(a_);
     cluster_.run_for(3min);
@@ -237,7 +238,7 @@ protected:
     base::Duration pause_{};
 };
 
-TEST_F(StreamOverPaths, ADirectWayThatDiesIsLeftWithinASecondAndComesBack) {
+TEST_F(StreamOverPaths, ADirectPathThatDiesIsLeftWithinASecondAndComesBack) {
     open();
     transfer(2'000'000);
     cluster_.cut = {std::minmax(a_, b_)};
@@ -264,7 +265,7 @@ TEST_F(StreamOverPaths, AnotherAddressOfTheRouterIsNoticedAndNothingIsLost) {
     ASSERT_TRUE(cluster_.run_until([&] { return is_direct(a_, b_) && is_direct(b_, a_); }, 20s));
 }
 
-TEST_F(StreamOverPaths, ARelayThatDiesIsNoLossWhileThereIsADirectWay) {
+TEST_F(StreamOverPaths, ARelayThatDiesIsNoLossWhileThereIsADirectPath) {
     open();
     cluster_.dead_relays.insert(kRelay);
     transfer(2'000'000);
@@ -278,7 +279,7 @@ TEST_F(PathsTest, WithoutARelayACommonNeighbourBringsThemTogether) {
     const base::TimePoint asked = cluster_.now();
     ASSERT_TRUE(ping(a_, b_));
     EXPECT_LE(cluster_.now() - asked, 1s);
-    EXPECT_TRUE(is_direct(a_, b_)) << way(a_, b_);
+    EXPECT_TRUE(is_direct(a_, b_)) << path_between(a_, b_);
     EXPECT_EQ(cluster_.relayed, 0U);
 }
 
@@ -337,8 +338,8 @@ TEST_F(PathsTest, TheRelayOfMostMembersIsKnownAmongMany) {
 TEST_F(PathsTest, AProbeAtTheEndOfATrainOfPacketsIsRead) {
     build(std::nullopt, std::nullopt);
     const auto dropped = [&] {
-        for (const telemetry::NamedCounter& figure : cluster_.stack(a_).named_counters())
-            if (figure.name == "paths.dropped_stranger") return figure.value;
+        for (const telemetry::NamedCounter& counter : cluster_.stack(a_).named_counters())
+            if (counter.name == "paths.dropped_stranger") return counter.value;
         return std::uint64_t{0};
     };
     base::Bytes batch(2 * 1200, 0x40);

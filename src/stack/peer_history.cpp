@@ -135,7 +135,6 @@ void PeerHistory::tell(History& history, HistoryKind kind, std::string text, std
     ++counters_.events_forgotten;
 }
 
-// Rule 3.
 void PeerHistory::forget_one(History& history) {
     std::map<HistoryKind, std::size_t> counts;
     for (const HistoryEvent& event : history.events)
@@ -157,7 +156,7 @@ void PeerHistory::on(const Event& event, base::TimePoint now) {
 void PeerHistory::on(const DirectoryChanged& changed, base::TimePoint now) {
     if (changed.change == EntryChange::updated) return;
     const bool is_full = peers_.size() >= std::min(config_.subjects_max, kJoinsKeptMax);
-    if (is_full && changed.change == EntryChange::joined && peers_.find(changed.id) == nullptr) {  // Rule 3.
+    if (is_full && changed.change == EntryChange::joined && peers_.find(changed.id) == nullptr) {
         ++counters_.subjects_forgotten;
         return;
     }
@@ -197,7 +196,7 @@ void PeerHistory::on(const AdmissionNews& news, base::TimePoint now) {
 
 void PeerHistory::on(const fabric::Lied& lied, base::TimePoint now) {
     tell(history_of_peer(lied.gateway), HistoryKind::lied,
-         "its answer to a question cannot be true: " + std::string(fabric::name(lied.lie)), {}, now);
+         "its answer to a query cannot be true: " + std::string(fabric::name(lied.lie)), {}, now);
 }
 
 // The name has a history of its own where it is not the peer's: it may stand for others next time, or for nobody.
@@ -303,9 +302,9 @@ void PeerHistory::on_closed(const quic::Closed& event, base::TimePoint now) {
          purpose + " after " + text_of(now - ended.seen.since) + ": " + text_of(event.reason), {}, now);
 }
 
-void PeerHistory::path_changed(const paths::PathChanged& changed, const std::string& way, base::TimePoint now) {
+void PeerHistory::path_changed(const paths::PathChanged& changed, const std::string& remote, base::TimePoint now) {
     const bool lost = changed.cause == paths::PathCause::lost;
-    std::string text = "now by " + way + ", before by " + paths::text_of(changed.from);
+    std::string text = "now by " + remote + ", before by " + paths::text_of(changed.from);
     if (lost)
         text += ", which was silent for " + text_of(changed.silence);
     else if (changed.cause == paths::PathCause::narrow)

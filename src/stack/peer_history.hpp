@@ -58,7 +58,7 @@ enum class HistoryKind : std::uint8_t {
     refused,       // It refuses the node that is asked.
     lied,          // A gateway, of another mesh's members.
     send_failed,   // A message to it, or one for which it was the last that was tried.
-    path_changed,  // Its connections go another way.
+    path_changed,  // Its connections go another path.
 };
 std::string_view name(HistoryKind kind);
 
@@ -136,8 +136,8 @@ public:
     void no_session(const base::EndpointId& peer, transport::SessionEnd end, std::string_view why, base::TimePoint now);
     void on_connected(const quic::Connected& event, base::TimePoint now);
     void on_closed(const quic::Closed& event, base::TimePoint now);
-    // `way`: the new one, for people.
-    void path_changed(const paths::PathChanged& changed, const std::string& way, base::TimePoint now);
+    // `remote`: the new one, for people.
+    void path_changed(const paths::PathChanged& changed, const std::string& remote, base::TimePoint now);
     void on_knock_answered(const base::SocketAddr& remote);
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
         history_of_peer(peer).name_elsewhere = std::move(name);

@@ -100,9 +100,9 @@ public:
         return static_cast<std::size_t>(std::count_if(
             out.begin(), out.end(), [](const std::any& effect) { return std::any_cast<T>(&effect) != nullptr; }));
     }
-    [[nodiscard]] std::uint64_t figure(std::string_view name) const {
-        for (const auto& figure : node_.named_counters())
-            if (figure.name == name) return figure.value;
+    [[nodiscard]] std::uint64_t counter(std::string_view name) const {
+        for (const auto& counter : node_.named_counters())
+            if (counter.name == name) return counter.value;
         return ~std::uint64_t{0};
     }
 
@@ -150,31 +150,31 @@ wire::Notice notice_of(const base::Bytes& content) {
     return notice;
 }
 
-// Answers the question that the subject has written to `peer` with a part of `content`.
+// Answers the query that the subject has written to `peer` with a part of `content`.
 void give(Subject& subject, const base::EndpointId& peer, const base::Bytes& content) {
     const auto sent = subject.take<delivery::SendDeliver>();
     ASSERT_TRUE(sent);
     ASSERT_EQ(sent->peer, peer);
     ASSERT_EQ(sent->frame.name, wire::chunk_target(peer));
-    const auto question = wire::decode_chunk_question(sent->frame.payload);
-    ASSERT_TRUE(question);
+    const auto query = wire::decode_chunk_query(sent->frame.payload);
+    ASSERT_TRUE(query);
     wire::Outcome outcome;
     outcome.sequence = sent->frame.sequence;
-    if (question->offset < content.size()) {
+    if (query->offset < content.size()) {
         const auto part = base::ByteView(content).subspan(
-            question->offset, std::min<std::size_t>(question->size, content.size() - question->offset));
+            query->offset, std::min<std::size_t>(query->size, content.size() - query->offset));
         outcome.payload.assign(part.begin(), part.end());
     }
     subject.from_peer([&](Delivery& to) { to.on_delivery(peer, outcome); });
 }
 
 // A peer that asks the subject for the beginning of `content`.
-wire::Deliver question_for(const base::Bytes& content, const std::string& name) {
+wire::Deliver query_for(const base::Bytes& content, const std::string& name) {
     wire::Deliver frame;
     frame.kind = wire::MessageKind::request;
     frame.time_left_ms = 1000;
     frame.name = name;
-    frame.payload = wire::encode(wire::ChunkQuestion{base::blake3(content), 0, 16});
+    frame.payload = wire::encode(wire::ChunkQuery{base::blake3(content), 0, 16});
     return frame;
 }
 
@@ -213,7 +213,7 @@ TEST(NodePublish, ALiarIsPassedOver) {
     const auto published = subject.take<delivery::Published>();
     ASSERT_TRUE(published);
     EXPECT_EQ(published->content, content);
-    EXPECT_EQ(subject.figure("publications.lies"), 1U);
+    EXPECT_EQ(subject.counter("publications.lies"), 1U);
 }
 
 TEST(NodePublish, WhereAllLieItIsMissed) {
@@ -255,11 +255,11 @@ TEST(NodePublish, WhatDoesNotCountIsRefusedByCause) {
     subject.gossip(key(3).id(), forged);
     subject.gossip(key(3).id(), {wire::kNoticeKind, 1, 2});
     EXPECT_EQ(subject.count<delivery::WantSession>(), 0U);
-    EXPECT_EQ(subject.figure("publications.refused.wrong_mesh"), 1U);
-    EXPECT_EQ(subject.figure("publications.refused.bad_signature"), 1U);
-    EXPECT_EQ(subject.figure("publications.refused.malformed"), 1U);
-    EXPECT_EQ(subject.figure("publications.announced"), 0U);
-    EXPECT_EQ(subject.figure("directory.refused.unknown_kind"), 0U) << "the directory does not see it";
+    EXPECT_EQ(subject.counter("publications.refused.wrong_mesh"), 1U);
+    EXPECT_EQ(subject.counter("publications.refused.bad_signature"), 1U);
+    EXPECT_EQ(subject.counter("publications.refused.malformed"), 1U);
+    EXPECT_EQ(subject.counter("publications.announced"), 0U);
+    EXPECT_EQ(subject.counter("directory.refused.unknown_kind"), 0U) << "the directory does not see it";
 }
 
 TEST(NodePublish, AClosedMeshTakesItFromMembersOnly) {
@@ -274,18 +274,18 @@ TEST(NodePublish, AClosedMeshTakesItFromMembersOnly) {
 
     const base::Bytes content = content_of(10);
     subject.gossip(sender.id(), wire::sign(key(2), notice_of(content)).envelope);
-    EXPECT_EQ(subject.figure("publications.refused.not_admitted"), 1U) << "without a ticket";
+    EXPECT_EQ(subject.counter("publications.refused.not_admitted"), 1U) << "without a ticket";
     wire::Notice borrowed = notice_of(content);
     borrowed.ticket = hello.ticket;
     subject.gossip(sender.id(), wire::sign(key(2), borrowed).envelope);
-    EXPECT_EQ(subject.figure("publications.refused.not_admitted"), 2U) << "with another one's";
-    EXPECT_EQ(subject.figure("publications.announced"), 0U);
+    EXPECT_EQ(subject.counter("publications.refused.not_admitted"), 2U) << "with another one's";
+    EXPECT_EQ(subject.counter("publications.announced"), 0U);
 
     wire::Notice admitted = notice_of(content);
     admitted.ticket = ticket_of(key(2).id(), 2);
     subject.gossip(sender.id(), wire::sign(key(2), admitted).envelope);
-    EXPECT_EQ(subject.figure("publications.announced"), 1U) << "a member that was not met yet";
-    EXPECT_EQ(subject.figure("admission.members"), 1U) << "and that no grant is kept for";
+    EXPECT_EQ(subject.counter("publications.announced"), 1U) << "a member that was not met yet";
+    EXPECT_EQ(subject.counter("admission.members"), 1U) << "and that no grant is kept for";
     EXPECT_EQ(subject.take<delivery::WantSession>()->peer, sender.id());
 }
 
@@ -296,17 +296,16 @@ TEST(NodePublish, WhatIsPublishedIsAnnouncedAndGiven) {
     ASSERT_TRUE(what);
     EXPECT_EQ(what->number, kWallMs + 1);
     const auto peer = key(3).id();
-    subject.from_peer(
-        [&](Delivery& to) { to.on_delivery(peer, question_for(content, wire::chunk_target(key(1).id()))); });
+    subject.from_peer([&](Delivery& to) { to.on_delivery(peer, query_for(content, wire::chunk_target(key(1).id()))); });
     EXPECT_EQ(subject.take<delivery::SendOutcome>()->frame.payload, base::Bytes(content.begin(), content.begin() + 16));
     subject.from_peer(
-        [&](Delivery& to) { to.on_delivery(peer, question_for(content_of(9), wire::chunk_target(key(1).id()))); });
+        [&](Delivery& to) { to.on_delivery(peer, query_for(content_of(9), wire::chunk_target(key(1).id()))); });
     const auto none = subject.take<delivery::SendOutcome>();
     EXPECT_EQ(none->frame.code, wire::OutcomeCode::acknowledged);
     EXPECT_TRUE(none->frame.payload.empty());
-    subject.from_peer([&](Delivery& to) { to.on_delivery(peer, question_for(content, wire::chunk_target(peer))); });
+    subject.from_peer([&](Delivery& to) { to.on_delivery(peer, query_for(content, wire::chunk_target(peer))); });
     EXPECT_TRUE(subject.take<delivery::SendOutcome>()->frame.payload.empty()) << "meant for another node";
-    EXPECT_EQ(subject.figure("publications.bad_questions"), 1U);
+    EXPECT_EQ(subject.counter("publications.bad_queries"), 1U);
 }
 
 // A node that has asked for `content` and has no answer yet.
@@ -316,7 +315,7 @@ void begin_fetch(Subject& subject, const base::Bytes& content) {
 }
 
 void ask(Subject& subject, const base::EndpointId& peer, const base::Bytes& content, std::uint64_t sequence) {
-    wire::Deliver frame = question_for(content, wire::chunk_target(key(1).id()));
+    wire::Deliver frame = query_for(content, wire::chunk_target(key(1).id()));
     frame.sequence.value = sequence;
     subject.from_peer([&](Delivery& to) { to.on_delivery(peer, frame); });
 }
@@ -353,7 +352,7 @@ TEST(NodePublish, WhoWaitsForWhatIsMissedOrHasGivenUpIsToldThatItIsNotHere) {
     begin_fetch(subject, other);
     ask(subject, key(4).id(), other, 7);
     subject.advance(31s);
-    EXPECT_EQ(subject.figure("publications.missed.late"), 1U);
+    EXPECT_EQ(subject.counter("publications.missed.late"), 1U);
     const auto answer = subject.take<delivery::SendOutcome>();
     ASSERT_TRUE(answer);
     EXPECT_TRUE(answer->frame.payload.empty());
@@ -373,7 +372,7 @@ TEST(NodePublish, WhoWaitsIsForgottenWithItsSession) {
     EXPECT_EQ(subject.count<delivery::SendOutcome>(), 0U);
 }
 
-TEST(NodePublish, FewQuestionsOfOnePeerWait) {
+TEST(NodePublish, FewQueriesOfOnePeerWait) {
     Subject subject;
     const base::Bytes content = content_of(100);
     begin_fetch(subject, content);
@@ -382,7 +381,7 @@ TEST(NodePublish, FewQuestionsOfOnePeerWait) {
     EXPECT_EQ(subject.count<delivery::SendOutcome>(), 0U);
     ask(subject, key(4).id(), content, 100);
     EXPECT_TRUE(subject.take<delivery::SendOutcome>()->frame.payload.empty());
-    EXPECT_EQ(subject.figure("publications.held_full"), 1U);
+    EXPECT_EQ(subject.counter("publications.held_full"), 1U);
     (*subject).drain(subject.now());
     EXPECT_EQ(subject.count<delivery::SendOutcome>(), kHeldOfPeerMax) << "who leaves lets nobody wait";
 }
@@ -392,9 +391,9 @@ TEST(NodePublish, InAClosedMeshOnlyMembersAreGivenAnything) {
     const base::Bytes content = content_of(100);
     ASSERT_TRUE(subject.publications.publish(content, subject.now()));
     subject.from_peer(
-        [&](Delivery& to) { to.on_delivery(key(9).id(), question_for(content, wire::chunk_target(key(1).id()))); });
+        [&](Delivery& to) { to.on_delivery(key(9).id(), query_for(content, wire::chunk_target(key(1).id()))); });
     EXPECT_TRUE(subject.take<delivery::SendOutcome>()->frame.payload.empty());
-    EXPECT_EQ(subject.figure("publications.strangers"), 1U);
+    EXPECT_EQ(subject.counter("publications.strangers"), 1U);
 }
 
 TEST(NodePublish, WhatCannotBePublishedSaysWhy) {

@@ -119,7 +119,8 @@ TEST_F(Publish, AMebibyteIsHadByAllOnce) {
     cluster_.run_for(40s);
     expect_content(others, content);
     EXPECT_EQ(told(3).all(), 0U) << "its author has it";
-    EXPECT_LE(cluster_.figure(3, "publications.chunks_given"), 5U * 18U) << "to its neighbours on the tree, not to all";
+    EXPECT_LE(cluster_.counter(3, "publications.chunks_given"), 5U * 18U)
+        << "to its neighbours on the tree, not to all";
     EXPECT_EQ(told(0).published[0].what, what);
 }
 
@@ -204,8 +205,8 @@ TEST_F(Publish, ServicesKeepTheirPlaces) {
     publish(0, content_of(delivery::kPublicationMax, 6));
     const auto others = without(all_, {0});
     ASSERT_TRUE(cluster_.run_until([&] { return all_told(others); }, 10s));
-    EXPECT_EQ(cluster_.figure(0, "delivery.accepted"), 0U) << "no question came to a service's queue";
-    EXPECT_GT(cluster_.figure(0, "publications.chunks_given"), 17U);
+    EXPECT_EQ(cluster_.counter(0, "delivery.accepted"), 0U) << "no query came to a service's queue";
+    EXPECT_GT(cluster_.counter(0, "publications.chunks_given"), 17U);
 }
 
 TEST_F(Publish, AClosedMeshPublishesToItsMembers) {
@@ -216,7 +217,7 @@ TEST_F(Publish, AClosedMeshPublishesToItsMembers) {
     const auto others = without(all_, {4});
     ASSERT_TRUE(cluster_.run_until([&] { return all_told(others); }, 10s));
     expect_content(others, content);
-    EXPECT_EQ(cluster_.figure(0, "publications.refused.not_admitted"), 0U);
+    EXPECT_EQ(cluster_.counter(0, "publications.refused.not_admitted"), 0U);
 }
 
 TEST_F(Publish, WithoutAMeshThereIsNoService) {

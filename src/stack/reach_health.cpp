@@ -48,7 +48,7 @@ std::string likely_cause(const Stack& stack, const services::FailingName& failin
     return words_for(failing.ending);
 }
 
-// Rule 2; empty if there is no evidence.
+// Empty if there is no evidence.
 std::string why_unreachable(const Stack& stack, base::TimePoint now) {
     const node::Node& node = stack.node();
     const node::KnownRelays& known = node.known_relays();
@@ -82,7 +82,6 @@ void ReachHealth::check(const Stack& stack, telemetry::HealthBoard& board, base:
     judge_reachable(stack, board, now);
 }
 
-// Rule 1.
 void ReachHealth::judge_deliveries(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
     std::vector<services::FailingName> failing = stack.services()->delivery.failing(now);
     if (failing.size() > kNamesTold) failing.resize(kNamesTold);

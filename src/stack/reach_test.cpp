@@ -1,4 +1,4 @@
-// Who reaches whom where one way is missing: no UDP, a silent relay, one IP version only, another network than before.
+// Who reaches whom where one path is missing: no UDP, a silent relay, one IP version only, another network than before.
 
 #include <gtest/gtest.h>
 
@@ -99,15 +99,15 @@ TEST_F(ReachTest, ARelayIsReachedByTheAddressThatThisMachineCanReach) {
     plan.on_reached_at(plan.candidate_links(), cluster_.now());
     cluster_.settle(modern);
     cluster_.run_for(3s);
-    const auto ways = [&](std::size_t from, std::size_t to) {
+    const auto paths = [&](std::size_t from, std::size_t to) {
         const node::Node& node = cluster_.stack(from).node();
         std::vector<std::string> texts;
         for (const auto& addr : node.candidates(cluster_.stack(to).id(), cluster_.now()))
             if (paths::is_relayed(addr)) texts.push_back(node.relay_addrs().text(addr));
         return texts;
     };
-    EXPECT_EQ(ways(old, modern), std::vector{"relay " + by_v4});
-    EXPECT_EQ(ways(modern, gateway), std::vector{"relay " + by_v6});
+    EXPECT_EQ(paths(old, modern), std::vector{"relay " + by_v4});
+    EXPECT_EQ(paths(modern, gateway), std::vector{"relay " + by_v6});
 }
 
 TEST_F(ReachTest, WhatPeersSawInAnotherNetworkDoesNotCountAnyMore) {

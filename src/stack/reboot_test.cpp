@@ -126,8 +126,8 @@ TEST(Reboot, WhoRestartsRightAfterItJoinedHearsWhatIsSaid) {
         ASSERT_TRUE(cluster.stack(other).services()->publications.publish(base::to_bytes("hello"), cluster.now()));
         cluster.settle(other);
         const auto heard = [&] {
-            const auto figures = cluster.stack(restarted).named_counters();
-            return std::any_of(figures.begin(), figures.end(),
+            const auto counters = cluster.stack(restarted).named_counters();
+            return std::any_of(counters.begin(), counters.end(),
                                [](const auto& f) { return f.name == "publications.fetched" && f.value == 1; });
         };
         EXPECT_TRUE(cluster.run_until(heard, 5s)) << seed;

@@ -28,7 +28,6 @@ wire::RelayUrl RelayPlan::serve(const base::SocketAddr& socket) {
     return *own_link_;
 }
 
-// Rule 4.
 void RelayPlan::choose_served_urls() {
     served_.clear();
     served_urls_ = {*own_link_};
@@ -52,7 +51,6 @@ void RelayPlan::choose_served_urls() {
         add_url(served_urls_, paths::relay_at(addr));
 }
 
-// Rule 2.
 std::vector<node::KnownRelay> RelayPlan::learned() const {
     if (!named_.empty()) return {};
     const node::Node& node = stack_.node();
@@ -73,7 +71,6 @@ bool RelayPlan::needs_relay() const {
     return observed.all().empty() || observed.is_translated() || !stack_.has_neighbor();
 }
 
-// Rule 5.
 void RelayPlan::find_shortcuts(base::TimePoint now) {
     std::erase_if(shortcuts_, [&](const auto& one) {
         return std::ranges::count(learned_, one.first, &node::KnownRelay::url) == 0;
@@ -93,7 +90,7 @@ void RelayPlan::find_shortcuts(base::TimePoint now) {
 void RelayPlan::refresh(base::TimePoint now) {
     if (own_link_) choose_served_urls();
     std::vector<node::KnownRelay> relays = learned();
-    const bool keeps_last = relays.empty() && !own_link_ && needs_relay();  // Rule 3.
+    const bool keeps_last = relays.empty() && !own_link_ && needs_relay();
     if (!keeps_last && relays != learned_) {
         learned_ = std::move(relays);
         find_shortcuts(now);
@@ -122,7 +119,6 @@ void RelayPlan::on_reached_at(const std::vector<wire::RelayUrl>& links, base::Ti
     if (has_new) stack_.on_relay_up(now);
 }
 
-// Rules 3 and 4.
 void RelayPlan::announce(base::TimePoint now) {
     std::vector<wire::RelayUrl> urls = served_;
     for (const wire::RelayUrl& link : reached_at_) {

@@ -53,7 +53,6 @@ public:
 
     // Among which the home and the spare are chosen, best first.
     [[nodiscard]] const std::vector<wire::RelayUrl>& candidate_links() const { return links_; }
-    // Rule 5.
     [[nodiscard]] const wire::RelayUrl& link_of(const wire::RelayUrl& relay) const;
     [[nodiscard]] const wire::RelayUrl& relay_of(const wire::RelayUrl& link) const;
     // All by which clients may know the served relay.
@@ -61,7 +60,8 @@ public:
     // False if peers reach this node without any, as far as it can tell.
     [[nodiscard]] bool needs_relay() const;
 
-    // Rule 6; empty if this node has no ticket. And what the served relay does with the token of a client.
+    // What this node shows to relays; empty if this node has no ticket. And what the served relay does with the token
+    // of a client.
     [[nodiscard]] std::string token() const;
     [[nodiscard]] base::Status admits(const base::EndpointId& client, std::string_view token,
                                       base::TimePoint now) const;

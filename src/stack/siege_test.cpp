@@ -34,7 +34,7 @@ protected:
         insider_ticket_ = signed_by(authority(), ticket_for(insider_.key.id(), 2));
         const auto session = greet(insider_, insider_ticket_);
         wire::SyncTurn turn;
-        turn.statements = {digest_of(insider_, 10, insider_ticket_)};
+        turn.signed_messages = {digest_of(insider_, 10, insider_ticket_)};
         send(insider_, session, kBidi, wire::encode(turn), true);
         EXPECT_EQ(victim_.node().directory(now_).size(), 2U) << "the insider is in";
         victim_.services()->admission.take_revocations(list_of(1, {{66, kWallStartS + 86'400}}), now_);
@@ -74,7 +74,7 @@ protected:
     std::vector<base::Bytes> session_frames() const {
         wire::SyncTurn turn;
         turn.ranges.push_back({base::EndpointId{}, std::vector<wire::KnownEntry>{}});
-        turn.statements = {digest_of(outsider_, 10, {}), digest_of(outsider_, 11, insider_ticket_)};
+        turn.signed_messages = {digest_of(outsider_, 10, {}), digest_of(outsider_, 11, insider_ticket_)};
         wire::SyncTurn wants;
         wants.wanted = {insider_.key.id(), victim_key_.id()};
         return {wire::encode(wire::Ping{7}),
@@ -113,7 +113,7 @@ protected:
         EXPECT_EQ(outsider_.streams_opened, 0U) << "nobody speaks to it";
         EXPECT_EQ(handled(), 0U) << "nothing is delivered";
         EXPECT_EQ(victim_.node().directory(now_).size(), 2U);
-        EXPECT_EQ(figure("gossip.deliveries"), 0U);
+        EXPECT_EQ(counter("gossip.deliveries"), 0U);
     }
 
     RawPeer& insider_;
@@ -121,15 +121,14 @@ protected:
     base::Bytes insider_ticket_;
 };
 
-// Rule 10 of admission/gatekeeper.hpp.
 TEST_F(Outsider, HearsWhyOnlyIfTheAuthoritySignedItsTicket) {
     const std::set<std::string> told{"expired", "wrong_type", "wrong_use", "revoked"};
     base::Bytes first;
     for (const auto& [cause, ticket] : tickets()) {
         outsider_.heard.clear();
-        const auto before = figure("admission.denied." + cause);
+        const auto before = counter("admission.denied." + cause);
         const auto connection = greet(outsider_, ticket);
-        EXPECT_EQ(figure("admission.denied." + cause), before + 1) << cause;
+        EXPECT_EQ(counter("admission.denied." + cause), before + 1) << cause;
         if (first.empty()) first = outsider_.heard;
         if (told.contains(cause))
             EXPECT_TRUE(outsider_.heard_of(base::as_bytes("not admitted: ticket "))) << cause;
@@ -182,15 +181,15 @@ TEST_F(Outsider, LearnsNothingInThousandsOfTries) {
     }
     EXPECT_GT(sent, 2000U);
     expect_nothing_learnt();
-    EXPECT_GT(figure("admission.strangers"), 50U);
-    EXPECT_GT(figure("mesh.refused_outsider"), 50U);
-    EXPECT_EQ(figure("mesh.pings_answered") + figure("mesh.echoes_answered"), 0U);
-    EXPECT_EQ(figure("mesh.members_greeted"), 1U) << "the insider's";
-    EXPECT_EQ(figure("admission.lists_accepted"), 1U) << "a list is taken from the admitted only";
+    EXPECT_GT(counter("admission.strangers"), 50U);
+    EXPECT_GT(counter("mesh.refused_outsider"), 50U);
+    EXPECT_EQ(counter("mesh.pings_answered") + counter("mesh.echoes_answered"), 0U);
+    EXPECT_EQ(counter("mesh.members_greeted"), 1U) << "the insider's";
+    EXPECT_EQ(counter("admission.lists_accepted"), 1U) << "a list is taken from the admitted only";
     // And the mesh goes on: the insider is served as before.
     const auto session = greet(insider_, insider_ticket_);
     send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
-    EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 1U);
 }
 
 TEST_F(Outsider, IsAnIssueOfHealthWhileItComesInCrowds) {
@@ -212,10 +211,10 @@ TEST_F(Outsider, IsAnIssueOfHealthWhileItComesInCrowds) {
 TEST_F(Outsider, IsCutOffOnTheTopicBeforeAnythingIsSaid) {
     const auto connection = connect(outsider_, wire::kGossipAlpn);
     send(outsider_, connection, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
-    EXPECT_EQ(figure("admission.strangers"), 1U);
+    EXPECT_EQ(counter("admission.strangers"), 1U);
     EXPECT_EQ(outsider_.closed, 1U);
     EXPECT_TRUE(outsider_.heard.empty());
-    EXPECT_EQ(figure("gossip.active_view"), 0U);
+    EXPECT_EQ(counter("gossip.active_view"), 0U);
 }
 
 TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
@@ -223,24 +222,24 @@ TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
     ticket.use = wire::AdmissionUse::visitor;
     const base::Bytes shown = signed_by(authority(), ticket);
     const auto session = greet(outsider_, shown, "mesh2");
-    EXPECT_EQ(figure("mesh.visitors_greeted"), 1U);
-    EXPECT_EQ(figure("admission.visitors"), 1U);
+    EXPECT_EQ(counter("mesh.visitors_greeted"), 1U);
+    EXPECT_EQ(counter("admission.visitors"), 1U);
     send(outsider_, session, kBidi, wire::encode(wire::Ping{7}), true);
-    EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 1U);
     send(outsider_, session, kBidi, wire::encode(wire::DeliveryFrame(deliver(1))), false);
     EXPECT_EQ(handled(), 1U);
     send(outsider_, session, kBidi, wire::encode(wire::SyncTurn{}), false);
-    EXPECT_EQ(figure("mesh.refused_visitor"), 1U);
+    EXPECT_EQ(counter("mesh.refused_visitor"), 1U);
     EXPECT_FALSE(outsider_.heard_of(insider_.key.id().view()));
     const auto link = connect(outsider_, wire::kGossipAlpn);
     send(outsider_, link, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
-    EXPECT_EQ(figure("admission.strangers"), 1U) << "a visitor has no place in the topic";
+    EXPECT_EQ(counter("admission.strangers"), 1U) << "a visitor has no place in the topic";
     // It is put out like a member.
     victim_.services()->admission.take_revocations(list_of(2, {{3, kWallStartS + 86'400}}), now_);
     settle();
-    EXPECT_EQ(figure("admission.visitors"), 0U);
+    EXPECT_EQ(counter("admission.visitors"), 0U);
     send(outsider_, session, kBidi, wire::encode(wire::Ping{8}), true);
-    EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 1U);
 }
 
 TEST_F(Outsider, WhoOnlyConnectsDoesNotTakeTheMembersPlaces) {
@@ -249,10 +248,10 @@ TEST_F(Outsider, WhoOnlyConnectsDoesNotTakeTheMembersPlaces) {
         for (int i = 0; i < 15; ++i)
             connect(stranger, i % 2 == 0 ? wire::kMeshAlpn : wire::kGossipAlpn);
     }
-    EXPECT_EQ(figure("quic.dropped_unproven"), 20 * 15 - base::strangers::kConnectionsMax);
+    EXPECT_EQ(counter("quic.dropped_unproven"), 20 * 15 - base::strangers::kConnectionsMax);
     const auto session = greet(insider_, insider_ticket_);
     send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
-    EXPECT_EQ(figure("mesh.pings_answered"), 1U);
+    EXPECT_EQ(counter("mesh.pings_answered"), 1U);
     run_for(base::strangers::kProofWithin + 1s);
     EXPECT_EQ(ledger_[telemetry::Kind::gossip_link].alive(), 0U);
     run_for(transport::kMeshIdle);  // The insider has left a stream open.
@@ -272,13 +271,13 @@ TEST_F(Outsider, AMemberThatLiesAboutOthersIsRefusedAndCounted) {
         gossip_of(list_of(1, {{1, kWallStartS + 86'400}})),               // another list of the same version,
         gossip_of(wire::sign_revocations(foreign_authority(), {1, "mesh1", 7, {{1, kWallStartS + 86'400}}}).envelope)};
     send(insider_, link, kUni, topic_stream(lies), false);
-    EXPECT_EQ(figure("directory.refused.bad_signature"), 1U);
-    EXPECT_EQ(figure("directory.refused.not_admitted"), 2U);
-    EXPECT_EQ(figure("admission.denied.no_ticket"), 1U);
-    EXPECT_EQ(figure("admission.denied.other_node"), 1U);
-    EXPECT_EQ(figure("directory.refused.not_newer"), 1U);
-    EXPECT_EQ(figure("admission.list_refused.conflicting"), 1U);
-    EXPECT_EQ(figure("admission.list_refused.foreign_authority"), 1U);
+    EXPECT_EQ(counter("directory.refused.bad_signature"), 1U);
+    EXPECT_EQ(counter("directory.refused.not_admitted"), 2U);
+    EXPECT_EQ(counter("admission.denied.no_ticket"), 1U);
+    EXPECT_EQ(counter("admission.denied.other_node"), 1U);
+    EXPECT_EQ(counter("directory.refused.not_newer"), 1U);
+    EXPECT_EQ(counter("admission.list_refused.conflicting"), 1U);
+    EXPECT_EQ(counter("admission.list_refused.foreign_authority"), 1U);
     EXPECT_EQ(victim_.node().directory(now_).size(), 2U);
 }
 
@@ -286,18 +285,18 @@ TEST_F(Outsider, AMemberThatFloodsIsHeldToItsLimits) {
     const auto session = greet(insider_, insider_ticket_);
     for (int i = 0; i < 200; ++i)
         send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
-    EXPECT_GT(figure("rates.refused.probe"), 50U);
-    EXPECT_EQ(figure("mesh.pings_answered") + figure("rates.refused.probe"), 200U);
+    EXPECT_GT(counter("rates.refused.probe"), 50U);
+    EXPECT_EQ(counter("mesh.pings_answered") + counter("rates.refused.probe"), 200U);
     const auto link = connect(insider_, wire::kGossipAlpn);
     const std::vector<wire::TopicMessage> flood(2000, wire::BroadcastMessage{wire::Prune{}});
     for (int i = 0; i < 4; ++i)
         send(insider_, link, kUni, topic_stream(flood), false);
-    EXPECT_GT(figure("rates.refused.statement"), 1000U);
-    const auto hellos = figure("rates.refused.hello");
+    EXPECT_GT(counter("rates.refused.signed_message"), 1000U);
+    const auto hellos = counter("rates.refused.hello");
     for (int i = 0; i < 40; ++i)
         close(insider_, greet(insider_, insider_ticket_));
-    EXPECT_GT(figure("rates.refused.hello"), hellos);
-    EXPECT_EQ(figure("rates.refused.hello"), figure("mesh.refused_rate") - figure("rates.refused.probe"));
+    EXPECT_GT(counter("rates.refused.hello"), hellos);
+    EXPECT_EQ(counter("rates.refused.hello"), counter("mesh.refused_rate") - counter("rates.refused.probe"));
 }
 
 }  // namespace

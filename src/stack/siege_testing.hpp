@@ -183,10 +183,10 @@ protected:
         return bytes;
     }
 
-    std::uint64_t figure(std::string_view name) const {
+    std::uint64_t counter(std::string_view name) const {
         for (const auto& f : victim_.named_counters())
             if (f.name == name) return f.value;
-        ADD_FAILURE() << "no figure " << name;
+        ADD_FAILURE() << "no counter " << name;
         return 0;
     }
     std::size_t handled() const {

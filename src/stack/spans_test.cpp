@@ -272,11 +272,11 @@ TEST_F(Spans, AFloodOfFailedHandshakesIsCountedAndNotTold) {
         knock(traced.cluster, 1, 0);
     take_more();
     EXPECT_EQ(of(0, "mesh.peer.connect_failed").size(), transport::ConnectionSpans::kRefusedRate.burst);
-    const auto figures = traced.cluster.stack(0).named_counters();
-    const auto untold = std::find_if(figures.begin(), figures.end(), [](const NamedCounter& figure) {
-        return figure.name == "quic.handshakes_untold";
+    const auto counters = traced.cluster.stack(0).named_counters();
+    const auto untold = std::find_if(counters.begin(), counters.end(), [](const NamedCounter& counter) {
+        return counter.name == "quic.handshakes_untold";
     });
-    ASSERT_NE(untold, figures.end());
+    ASSERT_NE(untold, counters.end());
     EXPECT_EQ(untold->value, kMore);
     traced.cluster.run_for(1s);
     knock(traced.cluster, 1, 0);
@@ -295,8 +295,8 @@ TEST_F(Spans, AnExchangeIsOneTraceOfBothSidesThatSaysWhatWasExchanged) {
         ASSERT_NE(opened, nullptr);
         EXPECT_EQ(opened->name(), "mesh.directory.sync");
         EXPECT_NE(opened->node, served.node);
-        EXPECT_EQ(*opened->value("statements_sent"), *served.value("statements_received"));
-        EXPECT_EQ(*served.value("statements_sent"), *opened->value("statements_received"));
+        EXPECT_EQ(*opened->value("signed_messages_sent"), *served.value("signed_messages_received"));
+        EXPECT_EQ(*served.value("signed_messages_sent"), *opened->value("signed_messages_received"));
         EXPECT_FALSE(opened->span.links.empty()) << "caused by a neighbour's coming";
         ++pairs;
     }

@@ -145,7 +145,7 @@ public:
     // Own id and current direct addresses: what a ticket holds.
     [[nodiscard]] wire::EndpointAddr addr() const;
     [[nodiscard]] std::vector<NamedCounter> named_counters() const;
-    // The figures as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
+    // The counters as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
     [[nodiscard]] const telemetry::Ledger& ledger() const;
     // What the invariants allow at this moment to each kind that the stack makes; and how they were kept.

@@ -94,8 +94,8 @@ std::vector<NamedCounter> counters_of(const transport::SessionCounters& c) {
 
 std::vector<NamedCounter> counters_of(const paths::PeerPathsCounters& c) {
     return {
-        {"paths.questions_sent", c.questions_sent},
-        {"paths.questions_received", c.questions_received},
+        {"paths.challenges_sent", c.challenges_sent},
+        {"paths.challenges_received", c.challenges_received},
         {"paths.answers_received", c.answers_received},
         {"paths.moved", c.moved},
         {"paths.lost", c.lost},
@@ -112,7 +112,7 @@ std::vector<NamedCounter> counters_of(const paths::PortGuessingCounters& c) {
         {"guessing.begun", c.begun},
         {"guessing.hit", c.hit},
         {"guessing.missed", c.missed},
-        {"guessing.questions", c.questions},
+        {"guessing.challenges", c.challenges},
         {"guessing.ports_opened", c.ports_opened},
         {"guessing.ports_lent", c.ports_lent},
         {"guessing.refused_full", c.refused_full},
@@ -151,9 +151,9 @@ std::vector<telemetry::Metric> Stack::Impl::metrics(base::TimePoint now) const {
 }
 
 std::vector<NamedCounter> Stack::Impl::named_counters() const {
-    std::vector<NamedCounter> figures;
+    std::vector<NamedCounter> counters;
     const auto add = [&](std::vector<NamedCounter> more) {
-        std::move(more.begin(), more.end(), std::back_inserter(figures));
+        std::move(more.begin(), more.end(), std::back_inserter(counters));
     };
     add(counters_of(endpoint_.counters()));
     add({{"quic.handshakes_untold", connection_spans_.refused_untold()}});
@@ -170,7 +170,7 @@ std::vector<NamedCounter> Stack::Impl::named_counters() const {
          {"history.subjects_forgotten", history.subjects_forgotten},
          {"history.dials_unwatched", history.dials_unwatched}});
     add(node_.named_counters());
-    return figures;
+    return counters;
 }
 
 }  // namespace grapevine::stack

@@ -5,7 +5,7 @@
 //  1. A peer outside with a direct path tells this node's address. The relay is asked only while there is no such peer:
 //     when the relay has connected, and whenever a better path to a relayed peer is sought, at most once in kAskGap.
 //  2. Addresses are offered over connections of the application, whenever a better path is sought. The peer answers
-//     with its own, and both probe them within the limits for unverified addresses (paths/peer_paths.hpp, rule 7).
+//     with its own, and both probe them within the limits for unverified addresses.
 
 #include <algorithm>
 #include <utility>

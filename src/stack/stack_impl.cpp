@@ -232,7 +232,7 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
     const bool has_new = !before.empty() && !ips_missing(addrs, before).empty();
     if (has_new) node_.on_new_address(now);
     if (has_new || !gone.empty()) {
-        node_.forget_observers();  // Who sees this node now says so when its way is verified.
+        node_.forget_observers();  // Who sees this node now says so when its path is verified.
         peer_paths_.on_network_changed(now, wants_.paths);
         guessing_.on_network_changed();
     }

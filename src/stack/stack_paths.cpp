@@ -39,7 +39,7 @@ bool Stack::Impl::on_path_event(const quic::Event& event) {
     if (const auto* quiet = std::get_if<quic::PeerQuiet>(&event)) {
         const auto stats = peer_of(quiet->connection);
         if (!stats) return true;
-        // Of another program, or an older release: probes cannot find out by which way it still answers.
+        // Of another program, or an older release: probes cannot find out by which path it still answers.
         if (!peer_paths_.speaks(stats->peer) && stats->origin == quic::Origin::outgoing)
             endpoint_.try_also(quiet->connection, node_.candidates(stats->peer, now_));
         peer_paths_.on_quiet(stats->peer, now_, wants_.paths);
@@ -89,7 +89,6 @@ std::optional<base::SocketAddr> Stack::Impl::open_fresh_port(const base::Endpoin
     return fresh;
 }
 
-// Rule 7 of paths/port_guessing.hpp.
 void Stack::Impl::on_fresh_port(const base::EndpointId& peer, const base::SocketAddr& theirs) {
     if (theirs.family != base::IpFamily::v4 || !paths::can_be_a_node(theirs) || !peer_paths_.active(peer)) return;
     paths::Route route{{}, theirs};
@@ -161,8 +160,8 @@ void Stack::Impl::find_witness(const base::EndpointId& peer) {
 
 // Where the peer is; absent: it is not connected, or through a relay.
 std::optional<base::SocketAddr> Stack::Impl::direct_address(const base::EndpointId& peer) const {
-    const auto way = peer_paths_.active(peer);
-    return way && !paths::is_relayed(*way) ? way : std::nullopt;
+    const auto active = peer_paths_.active(peer);
+    return active && !paths::is_relayed(*active) ? active : std::nullopt;
 }
 
 void Stack::Impl::carry(const node::SuggestPaths& suggested) {
@@ -172,8 +171,8 @@ void Stack::Impl::carry(const node::SuggestPaths& suggested) {
     if (direct_address(peer)) return;
     if (suggested.fresh) on_fresh_port(peer, *suggested.fresh);
     if (!guessing_.on_offer(peer, suggested.ports, own, now_)) return;
-    if (auto question = peer_paths_.open_question(peer, paths::OpenUse::way))
-        guessing_.begin(peer, own, std::move(*question), now_, wants_.guesses);
+    if (auto challenge = peer_paths_.open_challenge(peer, paths::OpenUse::path))
+        guessing_.begin(peer, own, std::move(*challenge), now_, wants_.guesses);
 }
 
 void Stack::Impl::carry(const node::TellWhere& asked) {
@@ -191,10 +190,10 @@ void Stack::Impl::carry(const node::WasLocated& located) {
     if (located.address) note_seen(located.by, *located.address);
     auto other = direct_address(located.by);
     if (!other || located.other_port == 0) return;
-    const auto question = peer_paths_.open_question(located.by, paths::OpenUse::view);
+    const auto challenge = peer_paths_.open_challenge(located.by, paths::OpenUse::view);
     other->port = located.other_port;
     for (std::size_t copy = 0; copy < paths::kDoubtCopies; ++copy)
-        send_probe({{{}, *other}, *question});
+        send_probe({{{}, *other}, *challenge});
 }
 
 // An introduction takes further dials. If those that are merely slow asked for one, too, each dial on a slow link would
@@ -273,8 +272,8 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     if (!lets_in) node_.seek_paths(waiting.who, now_);
 }
 
-// Where to dial a peer: by the way that is in use, if it is connected. It may be the only one, and nobody else may know
-// it.
+// Where to dial a peer: by the path that is in use, if it is connected. It may be the only one, and nobody else may
+// know it.
 std::vector<base::SocketAddr> Stack::Impl::paths_to(const base::EndpointId& peer) const {
     std::vector<base::SocketAddr> all = node_.candidates(peer, now_);
     const auto used = peer_paths_.active(peer);

@@ -26,10 +26,10 @@ void add_mesh(TestCluster& cluster, const std::string& mesh, std::size_t count) 
         cluster.add(mesh, i % 2 == 0 ? "broker" : "gateway", {first});
 }
 
-std::uint64_t figure(const Stack& stack, std::string_view name) {
+std::uint64_t counter(const Stack& stack, std::string_view name) {
     for (const auto& f : stack.named_counters())
         if (f.name == name) return f.value;
-    ADD_FAILURE() << "no figure " << name;
+    ADD_FAILURE() << "no counter " << name;
     return 0;
 }
 
@@ -56,7 +56,6 @@ TEST(Stack, NineNodesConvergeWithinAQuarterSecond) {
     EXPECT_LE(cluster.now() - began, 250ms);
 }
 
-// Rule 8 of node.hpp.
 TEST(Stack, EveryNodeGetsFiveNeighborsAndThenKeepsThem) {
     TestCluster cluster(2);
     add_mesh(cluster, "mesh1", 25);
@@ -283,7 +282,7 @@ TEST(Stack, ANodeOfAnotherMeshIsAVisitorAndNoMember) {
     cluster.settle(1);
     ASSERT_TRUE(cluster.run_until([&] { return !events_of<PingDone>(cluster.member(1)).empty(); }, 6s));
     EXPECT_TRUE(events_of<PingDone>(cluster.member(1)).front().rtt);
-    EXPECT_EQ(figure(cluster.stack(0), "mesh.visitors_greeted"), 1U);
+    EXPECT_EQ(counter(cluster.stack(0), "mesh.visitors_greeted"), 1U);
     EXPECT_EQ(cluster.stack(0).node().directory(cluster.now()).size(), 1U);
     EXPECT_EQ(cluster.stack(1).node().directory(cluster.now()).size(), 1U);
 }

@@ -100,7 +100,7 @@ struct NeighborRow {
     base::EndpointId id;
     std::string name;
     base::SocketAddr remote;
-    std::string way;  // The same for people: an address, or a relay by its URL.
+    std::string remote_text;  // The same for people: an address, or a relay by its URL.
     base::Duration rtt{};
     base::Duration silence{};  // Since the last authenticated packet.
     bool eager = false;

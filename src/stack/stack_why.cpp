@@ -147,7 +147,7 @@ void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint 
         WhyConnection row{seen, {}, {}, {}};
         if (const auto stats = endpoint_.stats(seen.connection)) {
             row.remote = stats->remote;
-            row.way = node_.relay_addrs().text(stats->remote);
+            row.remote_text = node_.relay_addrs().text(stats->remote);
             row.rtt = stats->smoothed_rtt;
             row.silence = seen.up ? now - stats->last_received : base::Duration{};
             row.bytes_sent = stats->bytes_sent;
@@ -218,7 +218,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     for (const WhyPath& path : why.paths) {
         if (path.row.is_narrow)
             return {paths::is_relayed(*active) ? ObstacleKind::narrow : ObstacleKind::too_narrow, {}};
-        if (path.row.asked_at && !path.is_predicted) silent.tried.push_back(path.way);
+        if (path.row.asked_at && !path.is_predicted) silent.tried.push_back(path.remote_text);
         is_silent = is_silent || path.row.is_doubted;
     }
     const auto is_heard = [](const WhyConnection& row) { return row.seen.up && row.silence < kQuietMax; };
@@ -233,13 +233,13 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     // Where UDP was blocked later, peers have seen this node before. Then no neighbour is direct any more.
     const auto neighbors = node_.mesh_neighbors();
     const bool are_all_relayed = neighbors.size() > 1 && std::ranges::all_of(neighbors, [&](const auto& neighbor) {
-                                     const auto way = peer_paths_.active(neighbor);
-                                     return way && paths::is_relayed(*way);
+                                     const auto in_use = peer_paths_.active(neighbor);
+                                     return in_use && paths::is_relayed(*in_use);
                                  });
     if (are_all_relayed) return {ObstacleKind::no_udp, {}};
     Obstacle closed{ObstacleKind::closed, {}};
     for (const WhyPath& path : why.paths)
-        if (path.row.asked_at && !path.row.answered_at && !path.is_predicted) closed.tried.push_back(path.way);
+        if (path.row.asked_at && !path.row.answered_at && !path.is_predicted) closed.tried.push_back(path.remote_text);
     return closed;
 }
 
@@ -262,7 +262,7 @@ std::vector<NeighborRow> Stack::Impl::neighbors(base::TimePoint now) const {
         const auto connection = links_.current(peer);
         if (const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt) {
             row.remote = stats->remote;
-            row.way = node_.relay_addrs().text(stats->remote);
+            row.remote_text = node_.relay_addrs().text(stats->remote);
             row.rtt = stats->smoothed_rtt;
             row.origin = stats->origin;
             row.silence = now - links_.last_heard(peer).value_or(now);

@@ -171,10 +171,10 @@ protected:
         return all;
     }
 
-    std::uint64_t figure(std::size_t index, std::string_view wanted) {
+    std::uint64_t counter(std::size_t index, std::string_view wanted) {
         for (const auto& f : cluster_.stack(index).named_counters())
             if (f.name == wanted) return f.value;
-        ADD_FAILURE() << "no figure " << wanted;
+        ADD_FAILURE() << "no counter " << wanted;
         return 0;
     }
     std::uint64_t alive(std::size_t index, telemetry::Kind kind) {
@@ -210,9 +210,9 @@ TEST_F(Streams, CarryBytesBothWaysUntilBothHaveFinished) {
     EXPECT_GT(apps_[0].rooms, 0) << "more than a buffer was written";
     run_for(1s);
     expect_nothing_left();
-    EXPECT_EQ(figure(0, "streams.opened"), 1U);
-    EXPECT_EQ(figure(1, "streams.accepted"), 1U);
-    EXPECT_EQ(figure(1, "streams.finished"), 1U);
+    EXPECT_EQ(counter(0, "streams.opened"), 1U);
+    EXPECT_EQ(counter(1, "streams.accepted"), 1U);
+    EXPECT_EQ(counter(1, "streams.finished"), 1U);
 }
 
 TEST_F(Streams, ArriveWholeOverALossyNetwork) {
@@ -374,11 +374,11 @@ TEST_F(Streams, BeyondTheirBoundAreBusyUntilOneEnds) {
     const auto busy = submit(name(1), MessageKind::stream, 1s);
     ASSERT_TRUE(run_until([&] { return apps_[0].ends.contains(busy); }));
     EXPECT_EQ(apps_[0].ends[busy].ending, Ending::peer_busy);
-    EXPECT_GT(figure(1, "streams.busy_peer"), 0U);
+    EXPECT_GT(counter(1, "streams.busy_peer"), 0U);
     cluster_.stack(0).services()->streams.reset(streams[3], 1, cluster_.now());
     cluster_.settle(0);
     open();
-    EXPECT_EQ(figure(1, "streams.live"), services::kByteStreamsOfPeer);
+    EXPECT_EQ(counter(1, "streams.live"), services::kByteStreamsOfPeer);
 }
 
 TEST_F(Streams, AreResetByEitherSideWithACode) {

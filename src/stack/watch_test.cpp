@@ -106,7 +106,7 @@ TEST_F(MeshWatch, WhatTheGatewayKnowsIsKnownAndStaysSo) {
     EXPECT_EQ(cluster_.stack(kConsole).node().directory(cluster_.now()).size(), 2U)
         << "the own directory is the own mesh's";
     EXPECT_TRUE(cluster_.invariants_kept(kConsole) && cluster_.invariants_kept(gateway()));
-    RecordProperty("bytes", static_cast<int>(cluster_.figure(kConsole, "watch.bytes")));
+    RecordProperty("bytes", static_cast<int>(cluster_.counter(kConsole, "watch.bytes")));
 }
 
 TEST_F(MeshWatch, JoinsAndGoodbyesAndDeathsAreHeardAsTheyHappen) {
@@ -212,13 +212,13 @@ TEST_F(MeshWatch, TheNewerWatchOfAPeerCountsAndNamesThatAreNotServed) {
     const base::EndpointId watched = cluster_.stack(gateway()).id();
     const std::size_t at = gateway();
     EXPECT_EQ(refused(at, wire::watch_target({watched, wire::WatchSubject::meshes})), delivery::Ending::refused);
-    EXPECT_EQ(cluster_.figure(at, "watchers.refused.not_admitted"), 1U) << "meshes are told to members";
+    EXPECT_EQ(cluster_.counter(at, "watchers.refused.not_admitted"), 1U) << "meshes are told to members";
     const std::string directory = wire::watch_target({watched, wire::WatchSubject::directory});
     EXPECT_EQ(refused(at, directory), delivery::Ending::acknowledged);
-    EXPECT_EQ(cluster_.figure(at, "watchers.replaced"), 1U);
-    for (int i = 0; i < 64 && cluster_.figure(at, "rates.refused.watch") == 0; ++i)
+    EXPECT_EQ(cluster_.counter(at, "watchers.replaced"), 1U);
+    for (int i = 0; i < 64 && cluster_.counter(at, "rates.refused.watch") == 0; ++i)
         (void)refused(at, directory);
-    EXPECT_GT(cluster_.figure(at, "rates.refused.watch"), 0U);
+    EXPECT_GT(cluster_.counter(at, "rates.refused.watch"), 0U);
     EXPECT_TRUE(cluster_.run_until([&] { return cluster_.equal(kConsole, "mesh2", 4); }, 60s)) << "it watches anew";
 }
 
@@ -241,10 +241,10 @@ TEST_F(MeshWatch, AWatcherThatDoesNotReadIsDropped) {
     ASSERT_TRUE(
         member.stack->services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {}, {}}, cluster_.now()));
     cluster_.settle(slow);
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(third, "watchers.live") == 1; }, 3s));
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(third, "watchers.slow") == 1; }, 300s));
-    EXPECT_EQ(cluster_.figure(third, "watchers.live"), 0U);
-    EXPECT_EQ(cluster_.figure(third, "watchers.waiting_bytes"), 0U);
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(third, "watchers.live") == 1; }, 3s));
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(third, "watchers.slow") == 1; }, 300s));
+    EXPECT_EQ(cluster_.counter(third, "watchers.live"), 0U);
+    EXPECT_EQ(cluster_.counter(third, "watchers.waiting_bytes"), 0U);
     const auto over = [&] {
         return std::any_of(member.events.begin(), member.events.end(), [](const Event& event) {
             const auto* e = report_in<StreamOver, ByteStreamEvent>(event);
@@ -268,7 +268,7 @@ TEST_F(MeshWatch, AtMostEightWatchAGateway) {
     ASSERT_TRUE(cluster_.run_until([&] { return count_up() == services::kWatchersMax; }, 20s));
     cluster_.run_for(30s);
     EXPECT_EQ(count_up(), services::kWatchersMax);
-    EXPECT_GT(cluster_.figure(2, "watchers.refused.full"), 0U);
+    EXPECT_GT(cluster_.counter(2, "watchers.refused.full"), 0U);
     cluster_.unsilence(3);
     ASSERT_TRUE(cluster_.run_until([&] { return count_up() == services::kWatchersMax + 1; }, 120s))
         << "another one has room";
@@ -279,9 +279,9 @@ TEST_F(MeshWatch, UnwatchingEndsIt) {
     const std::size_t at = gateway();
     cluster_.stack(kConsole).services()->watch.unwatch("mesh2", cluster_.now());
     cluster_.settle(kConsole);
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(at, "watchers.live") == 0; }, 2s));
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(at, "watchers.live") == 0; }, 2s));
     EXPECT_TRUE(cluster_.stack(kConsole).services()->watch.watched("mesh2", cluster_.now()).empty());
-    EXPECT_EQ(cluster_.figure(kConsole, "watch.entries"), 0U);
+    EXPECT_EQ(cluster_.counter(kConsole, "watch.entries"), 0U);
 }
 
 // mesh1 is open: 0 a gateway and 1 a console with tickets to visit mesh2, 2 a console without. mesh2 is closed: 3 a
@@ -328,9 +328,9 @@ TEST_F(ClosedWatch, AnOutsiderLearnsNoName) {
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.source(2, "mesh2").state == WatchState::down; }, 20s));
     cluster_.run_for(60s);
     EXPECT_TRUE(cluster_.stack(2).services()->watch.watched("mesh2", cluster_.now()).empty());
-    EXPECT_EQ(cluster_.figure(2, "watch.bytes"), 0U);
-    EXPECT_GT(cluster_.figure(3, "admission.denied.no_ticket"), 0U);
-    EXPECT_EQ(cluster_.figure(3, "watchers.taken"), 0U);
+    EXPECT_EQ(cluster_.counter(2, "watch.bytes"), 0U);
+    EXPECT_GT(cluster_.counter(3, "admission.denied.no_ticket"), 0U);
+    EXPECT_EQ(cluster_.counter(3, "watchers.taken"), 0U);
 }
 
 TEST_F(ClosedWatch, ARevokedVisitorIsToldNoMore) {
@@ -341,10 +341,10 @@ TEST_F(ClosedWatch, ARevokedVisitorIsToldNoMore) {
             .envelope;
     cluster_.stack(3).services()->admission.take_revocations(list, cluster_.now());
     cluster_.settle(3);
-    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.figure(3, "watchers.live") == 0; }, 2s));
-    const auto before = cluster_.figure(1, "watch.bytes");
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(3, "watchers.live") == 0; }, 2s));
+    const auto before = cluster_.counter(1, "watch.bytes");
     cluster_.run_for(30s);
-    EXPECT_EQ(cluster_.figure(1, "watch.bytes"), before);
+    EXPECT_EQ(cluster_.counter(1, "watch.bytes"), before);
     EXPECT_EQ(cluster_.source(1, "mesh2").state, WatchState::down);
 }
 

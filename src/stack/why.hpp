@@ -34,7 +34,7 @@ std::string_view name(Acquaintance acquaintance);
 struct WhyConnection {
     HistoryConnection seen;
     base::SocketAddr remote;
-    std::string way;  // The same for people: an address, or a relay by its URL.
+    std::string remote_text;  // The same for people: an address, or a relay by its URL.
     base::Duration rtt{};
     base::Duration silence{};  // Since the last authenticated packet.
     std::uint64_t bytes_sent = 0, bytes_received = 0, packets_lost = 0;
@@ -43,13 +43,13 @@ struct WhyConnection {
 struct WhyAddress {
     paths::Candidate candidate;
     std::optional<TriedAddress> tried;
-    std::optional<paths::PathRow> path;  // The way of a connected peer that it is.
+    std::optional<paths::PathRow> path;  // The path of a connected peer that it is.
 };
 
-// A way to a connected peer (paths/peer_paths.hpp).
+// A path to a connected peer (paths/peer_paths.hpp).
 struct WhyPath {
     paths::PathRow row;
-    std::string way;
+    std::string remote_text;
     bool is_predicted = false;  // Nobody is known to be there: the peer's router may use that port next.
 };
 
@@ -59,13 +59,13 @@ struct Why {
     std::optional<base::EndpointId> id;  // Of whom this is told; absent of several, and of a mere name.
     std::string name;
     std::optional<DirectoryRow> row;        // Of a member, and of this node itself.
-    std::optional<fabric::CacheRow> cache;  // Of one elsewhere, or how a question for the name ended.
+    std::optional<fabric::CacheRow> cache;  // Of one elsewhere, or how a query for the name ended.
     std::optional<History> history;
     bool is_neighbor = false;
     bool is_eager = false;
     std::vector<WhyConnection> connections;
     std::vector<WhyPath> paths;
-    std::optional<paths::GuessRow> guess;  // Whether ports were guessed to find another way.
+    std::optional<paths::GuessRow> guess;  // Whether ports were guessed to find another path.
     std::vector<WhyAddress> addresses;
     Obstacle obstacle;
     std::vector<base::EndpointId> fits;  // Whom it may mean.

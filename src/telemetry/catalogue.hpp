@@ -28,7 +28,7 @@ inline constexpr SpanSpec kPeerDisconnected{"mesh.peer.disconnected", Target::pe
 inline constexpr SpanSpec kPeerFailed{"mesh.peer.connect_failed", Target::peer, Level::info, SpanKind::client};
 inline constexpr SpanSpec kPeerRefused{"mesh.peer.connect_failed", Target::peer, Level::info, SpanKind::server};
 
-// Gossip. A statement that changes a state is INFO (joined, leaving, accusation, refutation), a refresh is DEBUG.
+// Gossip. A signed message that changes a state is INFO (joined, leaving, accusation, refutation), a refresh is DEBUG.
 inline constexpr SpanSpec kSubscribed{"mesh.gossip.subscribed", Target::gossip, Level::info};
 inline constexpr SpanSpec kJoined{"mesh.gossip.joined", Target::gossip, Level::info};
 inline constexpr SpanSpec kNeighborUp{"mesh.gossip.neighbor_up", Target::gossip, Level::info};

@@ -1,6 +1,6 @@
 #pragma once
 
-// Which spans and log lines are wanted: a level for each target, changed at run time. The question costs one load and
+// Which spans and log lines are wanted: a level for each target, changed at run time. The query costs one load and
 // one comparison.
 //
 // Text: a default level and exceptions, "info,gossip=debug,sync=off". Levels: off, error, warn, info, debug, trace;
@@ -32,7 +32,7 @@ enum class Target : std::uint8_t {
     sync,       // Directory exchanges.
     mesh,       // Frames of the mesh service: hello, ping.
     delivery,   // Messages by name.
-    fabric,     // Other meshes: summaries, questions.
+    fabric,     // Other meshes: summaries, queries.
     quic,       // The transport.
     io,         // Sockets, files, the event loop.
     control,    // The control socket.

@@ -6,7 +6,7 @@
 // 1. Born minus ended equals alive, by construction: only a Life, a member of the thing itself, is ever counted.
 // 2. The lives of a kind form a list in the order of their births: birth, end and the oldest cost O(1), and a life
 //    takes no memory but its own.
-// 3. The ledger reads no clock: its owner says what time it is (set_now) before births and questions.
+// 3. The ledger reads no clock: its owner says what time it is (set_now) before births and queries.
 //
 // One ledger per node; not thread-safe, it belongs to the node's loop. It outlives its lives and is never moved.
 

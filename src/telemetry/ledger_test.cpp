@@ -109,7 +109,8 @@ TEST(Life, AssignmentEndsWhatWasThere) {
     EXPECT_FALSE(life);
 }
 
-// Against a naive twin: a vector of births. The lives move whenever the vector grows or something before them goes.
+// Against a reference model: a vector of births. The lives move whenever the vector grows or something before them
+// goes.
 TEST(Life, AVectorOfThingsIsAlwaysInBalance) {
     EXPECT_TRUE(rc::check([](const std::vector<std::uint8_t>& operations) {
         Ledger ledger;

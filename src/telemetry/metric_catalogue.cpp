@@ -8,11 +8,11 @@ namespace grapevine::telemetry {
 
 namespace {
 
-// A figure of which a metric has a point. "quic.handshakes_*" stands for all that begin so, "*.timeouts" for those of
+// A counter of which a metric has a point. "quic.handshakes_*" stands for all that begin so, "*.timeouts" for those of
 // every part. The value of the metric's label is the one given, else what the last '*' stands for, else all behind the
-// figure's first word.
+// counter's first word.
 struct Source {
-    std::string_view figure;
+    std::string_view counter;
     std::string_view value = {};
 };
 
@@ -20,12 +20,12 @@ struct Row {
     MetricSpec spec;
     std::string_view label;  // The key of the label in which the points differ. Empty: none.
     Source sources[14];      // An empty one: no more.
-    double unit = 0;         // Of the figures; 0: integers, exported as they are.
+    double unit = 0;         // Of the counters; 0: integers, exported as they are.
 };
 
 struct Drop {
     Source source;                 // The value is its cause.
-    std::string_view layer = {};   // Without it, the figure's first word.
+    std::string_view layer = {};   // Without it, the counter's first word.
     std::string_view signal = {};  // Of what the exporter dropped.
 };
 
@@ -79,7 +79,7 @@ constexpr Drop kDropped[] = {
     {{"publications.held_full"}},
     {{"publications.late_answers", "late_answer"}},
     {{"publications.evicted", "store_full"}},
-    {{"publications.bad_questions", "bad_question"}},
+    {{"publications.bad_queries", "bad_query"}},
     {{"watchers.slow"}},
     {{"watchers.rubbish"}},
     {{"watch.refused_full", "full"}},
@@ -137,7 +137,7 @@ constexpr Row kRows[] = {
       {"mesh.frames_sent", "mesh"},
       {"delivery.frames_sent", "delivery"},
       {"payloads.sent", "payload"},
-      {"watchers.statements", "watch"}}},
+      {"watchers.signed_messages", "watch"}}},
     {{"mesh.frames_received", "{frame}", "Frames received."},
      "op_kind",
      {{"links.messages_received", "gossip"},
@@ -148,7 +148,7 @@ constexpr Row kRows[] = {
     {{"mesh.queue.depth", "{item}", "What waits in a queue now.", kGauge},
      "queue",
      {{"links.queued", "links"},
-      {"fabric.in_flight", "questions"},
+      {"fabric.in_flight", "queries"},
       {"delivery.waiting", "outbox"},
       {"delivery.open", "inbox"},
       {"streams.live", "streams"},
@@ -196,7 +196,7 @@ constexpr Row kRows[] = {
      {{"udp.unreachable_hints", "socket"}, {"paths.unreachable_hints", "detector"}}},
     {{"mesh.path.probes", "{probe}", "Probes of the paths to connected peers."},
      "kind",
-     {{"paths.questions_sent"}, {"paths.questions_received"}, {"paths.answers_received"}}},
+     {{"paths.challenges_sent"}, {"paths.challenges_received"}, {"paths.answers_received"}}},
     {{"mesh.path.changes", "{event}",
       "Peers that are reached by another path than before; of these, the old one was lost."},
      "kind",
@@ -205,10 +205,10 @@ constexpr Row kRows[] = {
      "kind",
      {{"punching.*"}}},
     {{"mesh.port_guessing", "{event}",
-      "Attempts to find the way through a router that draws random ports, and their end."},
+      "Attempts to find the path through a router that draws random ports, and their end."},
      "kind",
      {{"guessing.begun"}, {"guessing.hit"}, {"guessing.missed"}}},
-    {{"mesh.port_guessing.datagrams", "{datagram}", "Datagrams sent to guess ports."}, {}, {{"guessing.questions"}}},
+    {{"mesh.port_guessing.datagrams", "{datagram}", "Datagrams sent to guess ports."}, {}, {{"guessing.challenges"}}},
     {{"mesh.side_ports", "{port}", "UDP ports wanted beside the node's own, to guess or lent to peers, and refused."},
      "kind",
      {{"guessing.ports_opened", "guessing"}, {"guessing.ports_lent", "lent"}, {"udp.side_sockets_refused", "refused"}}},
@@ -235,7 +235,7 @@ constexpr Row kRows[] = {
      {{"mesh.pings_answered", "ping"},
       {"mesh.echoes_answered", "echo"},
       {"mesh.syncs_served", "sync"},
-      {"mesh.questions_served", "question"}}},
+      {"mesh.queries_served", "query"}}},
     {{"mesh.ledger.invariants_broken", "{invariant}", "Invariants of the ledger broken now.", kGauge},
      {},
      {{"ledger.invariants_broken"}}},
@@ -256,7 +256,7 @@ constexpr Row kRows[] = {
      {},
      {{"gossip.ldh_max"}}},
     {{"mesh.gossip.hop_last", "{hop}", "Hops of the latest delivery.", kGauge}, {}, {{"gossip.ldh_last"}}},
-    {{"mesh.gossip.control", "{message}", "Control messages of Plumtree, by way."},
+    {{"mesh.gossip.control", "{message}", "Control messages of Plumtree, by direction."},
      "direction",
      {{"gossip.control_*"}}},
     {{"mesh.gossip.tree_changes", "{event}", "Changes of the broadcast tree, by kind."},
@@ -300,14 +300,14 @@ constexpr Row kRows[] = {
      "step",
      {{"watchers.taken"}, {"watchers.replaced"}, {"watch.opened"}, {"watch.ended"}}},
     {{"mesh.fabric.meshes", "{mesh}", "Other meshes that gateways told of.", kGauge}, {}, {{"fabric.meshes"}}},
-    {{"mesh.fabric.summaries", "{summary}", "Summaries of meshes, by way: said or accepted."},
-     "way",
+    {{"mesh.fabric.summaries", "{summary}", "Summaries of meshes, by step: said or accepted."},
+     "step",
      {{"fabric.said"}, {"fabric.accepted"}}},
-    {{"mesh.fabric.questions", "{question}", "Names of other meshes looked for by this node, by outcome."},
+    {{"mesh.fabric.lookups", "{lookup}", "Names of other meshes looked for by this node, by outcome."},
      "outcome",
      {{"fabric.ended.*"}}},
-    {{"mesh.fabric.asked", "{question}", "Questions by way: sent to gateways, answered from the cache, or of peers."},
-     "way",
+    {{"mesh.fabric.asked", "{query}", "Lookups by step: sent to gateways, answered from the cache, or of peers."},
+     "step",
      {{"fabric.sent"}, {"fabric.cache_hits", "cache"}, {"fabric.stale_answers", "stale"}, {"fabric.served"}}},
 
     // The directory.
@@ -320,7 +320,7 @@ constexpr Row kRows[] = {
     {{"mesh.directory.comparisons", "{exchange}", "Exchanges that were begun because something seemed to be missing."},
      {},
      {{"directory.comparisons"}}},
-    {{"mesh.directory.statements", "{statement}", "Statements accepted, forwarded and said, by kind."},
+    {{"mesh.directory.signed_messages", "{signed_message}", "Signed messages accepted, forwarded and said, by kind."},
      "kind",
      {{"directory.accepted"},
       {"directory.forwarded"},
@@ -410,40 +410,40 @@ constexpr Row kRows[] = {
     {{"mesh.export.connected", "{connection}", "Connections to receivers now.", kGauge}, {}, {{"export.connected"}}},
 };
 
-struct Place {  // Where a figure belongs.
+struct Place {  // Where a counter belongs.
     const MetricSpec* spec = nullptr;
     Attributes attributes;
     double unit = 0;
 };
 
-// What the source says of the figure; nothing if it is of others.
-std::optional<std::string> value_of(const Source& source, std::string_view figure) {
-    std::string_view prefix = source.figure;
+// What the source says of the counter; nothing if it is of others.
+std::optional<std::string> value_of(const Source& source, std::string_view counter) {
+    std::string_view prefix = source.counter;
     if (prefix.starts_with('*')) {
         prefix.remove_prefix(1);
-        figure.remove_prefix(std::min(figure.find('.'), figure.size()));
+        counter.remove_prefix(std::min(counter.find('.'), counter.size()));
     }
     const bool is_family = prefix.ends_with('*');
     if (is_family) prefix.remove_suffix(1);
-    if (is_family ? !figure.starts_with(prefix) || figure == prefix : figure != prefix) return std::nullopt;
+    if (is_family ? !counter.starts_with(prefix) || counter == prefix : counter != prefix) return std::nullopt;
     if (!source.value.empty()) return std::string(source.value);
-    return std::string(figure.substr(is_family ? prefix.size() : figure.find('.') + 1));
+    return std::string(counter.substr(is_family ? prefix.size() : counter.find('.') + 1));
 }
 
 // The first source that fits counts, and drops come first.
-std::optional<Place> find_place(std::string_view figure) {
+std::optional<Place> find_place(std::string_view counter) {
     for (const Drop& drop : kDropped) {
-        auto cause = value_of(drop.source, figure);
+        auto cause = value_of(drop.source, counter);
         if (!cause) continue;
-        const std::string_view layer = drop.layer.empty() ? figure.substr(0, figure.find('.')) : drop.layer;
+        const std::string_view layer = drop.layer.empty() ? counter.substr(0, counter.find('.')) : drop.layer;
         Place place{&kDrops, {{"layer", std::string(layer)}, {"cause", std::move(*cause)}}};
         if (!drop.signal.empty()) place.attributes.push_back({"signal", std::string(drop.signal)});
         return place;
     }
     for (const Row& row : kRows) {
         for (const Source& source : row.sources) {
-            if (source.figure.empty()) break;
-            auto value = value_of(source, figure);
+            if (source.counter.empty()) break;
+            auto value = value_of(source, counter);
             if (!value) continue;
             Place place{&row.spec, {}, row.unit};
             if (!row.label.empty()) place.attributes.push_back({row.label, std::move(*value)});
@@ -454,15 +454,15 @@ std::optional<Place> find_place(std::string_view figure) {
 }
 
 // What gossip counts has its topic as a label besides: "gossip.x" is of the mesh's, "topic.<hex>.x" of another one.
-std::optional<Place> place_of(std::string figure) {
+std::optional<Place> place_of(std::string counter) {
     constexpr std::string_view kOther = "topic.";
-    std::string topic = figure.starts_with("gossip.") ? "mesh" : "";
-    if (const std::size_t end = figure.find('.', kOther.size());
-        figure.starts_with(kOther) && end != std::string::npos) {
-        topic = figure.substr(kOther.size(), end - kOther.size());
-        figure.replace(0, end, "gossip");
+    std::string topic = counter.starts_with("gossip.") ? "mesh" : "";
+    if (const std::size_t end = counter.find('.', kOther.size());
+        counter.starts_with(kOther) && end != std::string::npos) {
+        topic = counter.substr(kOther.size(), end - kOther.size());
+        counter.replace(0, end, "gossip");
     }
-    auto place = find_place(figure);
+    auto place = find_place(counter);
     if (place && !topic.empty()) place->attributes.push_back({"topic", std::move(topic)});
     return place;
 }
@@ -476,13 +476,13 @@ void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point
     it->points.push_back(std::move(point));
 }
 
-std::vector<Metric> metrics_of(std::span<const NamedCounter> figures) {
+std::vector<Metric> metrics_of(std::span<const NamedCounter> counters) {
     std::vector<Metric> metrics;
-    for (const NamedCounter& figure : figures) {
-        auto place = place_of(figure.name);
+    for (const NamedCounter& counter : counters) {
+        auto place = place_of(counter.name);
         if (!place) continue;
-        Point point{std::move(place->attributes), figure.value};
-        if (place->unit != 0) point.value = static_cast<double>(figure.value) * place->unit;
+        Point point{std::move(place->attributes), counter.value};
+        if (place->unit != 0) point.value = static_cast<double>(counter.value) * place->unit;
         add_point(metrics, *place->spec, std::move(point));
     }
     return metrics;

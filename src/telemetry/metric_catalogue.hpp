@@ -1,8 +1,8 @@
 #pragma once
 
-// Every metric that a node exports, and how the figures that its parts keep ("quic.dropped_bad_token") become points of
-// them. docs/telemetry.md describes them. Names are the reference's where it has them; units are UCUM. What was refused
-// or lost is in one metric, mesh.drops, by layer and cause, so that one query shows all of it.
+// Every metric that a node exports, and how the counters that its parts keep ("quic.dropped_bad_token") become points
+// of them. docs/telemetry.md describes them. Names are the reference's where it has them; units are UCUM. What was
+// refused or lost is in one metric, mesh.drops, by layer and cause, so that one query shows all of it.
 
 #include <cstdint>
 #include <span>
@@ -41,9 +41,9 @@ inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "Memory
 
 }  // namespace metrics
 
-// One metric for each spec that occurs, its points in the order of the figures. A figure that the table does not know
+// One metric for each spec that occurs, its points in the order of the counters. A counter that the table does not know
 // is not exported: see unmapped().
-std::vector<Metric> metrics_of(std::span<const NamedCounter> figures);
+std::vector<Metric> metrics_of(std::span<const NamedCounter> counters);
 
 // Adds a point to the metric of this spec, which is made if need be.
 void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point);

@@ -20,11 +20,11 @@ std::string label(const Point& point, std::string_view key) {
 }
 
 TEST(MetricCatalogue, EveryDropIsOneMetricByLayerAndCause) {
-    const std::vector<NamedCounter> figures{{"quic.dropped_bad_token", 3},
-                                            {"udp.dropped_queue", 4},
-                                            {"directory.refused.bad_signature", 5},
-                                            {"export.spans_dropped_expired", 6}};
-    const auto metrics = metrics_of(figures);
+    const std::vector<NamedCounter> counters{{"quic.dropped_bad_token", 3},
+                                             {"udp.dropped_queue", 4},
+                                             {"directory.refused.bad_signature", 5},
+                                             {"export.spans_dropped_expired", 6}};
+    const auto metrics = metrics_of(counters);
     ASSERT_EQ(metrics.size(), 1U);
     EXPECT_EQ(metrics[0].spec->name, "mesh.drops");
     ASSERT_EQ(metrics[0].points.size(), 4U);
@@ -37,8 +37,8 @@ TEST(MetricCatalogue, EveryDropIsOneMetricByLayerAndCause) {
 }
 
 TEST(MetricCatalogue, TopicsAreALabel) {
-    const std::vector<NamedCounter> figures{{"gossip.payload_sent", 7}, {"topic.00ff00ff00.payload_sent", 8}};
-    const auto metrics = metrics_of(figures);
+    const std::vector<NamedCounter> counters{{"gossip.payload_sent", 7}, {"topic.00ff00ff00.payload_sent", 8}};
+    const auto metrics = metrics_of(counters);
     const Metric* sent = find(metrics, "mesh.gossip.sent");
     ASSERT_NE(sent, nullptr);
     ASSERT_EQ(sent->points.size(), 2U);
@@ -54,12 +54,12 @@ TEST(MetricCatalogue, RedundancyIsARatio) {
 }
 
 TEST(MetricCatalogue, WhatHasNoRowIsNamed) {
-    const std::vector<NamedCounter> figures{
+    const std::vector<NamedCounter> counters{
         {"quic.bytes_sent", 1}, {"quic.invented", 1},      {"gossip.invented", 1},     {"topic.ab", 1},
         {"topic..x", 1},        {"directory.refused.", 1}, {"export.spans_missing", 1}};
-    EXPECT_EQ(unmapped(figures), (std::vector<std::string>{"quic.invented", "gossip.invented", "topic.ab", "topic..x",
-                                                           "directory.refused.", "export.spans_missing"}));
-    EXPECT_EQ(metrics_of(figures).size(), 1U);
+    EXPECT_EQ(unmapped(counters), (std::vector<std::string>{"quic.invented", "gossip.invented", "topic.ab", "topic..x",
+                                                            "directory.refused.", "export.spans_missing"}));
+    EXPECT_EQ(metrics_of(counters).size(), 1U);
 }
 
 }  // namespace

@@ -10,11 +10,11 @@
 
 namespace grapevine::telemetry {
 
-// The figures that no metric has a point of.
-inline std::vector<std::string> unmapped(std::span<const NamedCounter> figures) {
+// The counters that no metric has a point of.
+inline std::vector<std::string> unmapped(std::span<const NamedCounter> counters) {
     std::vector<std::string> names;
-    for (const NamedCounter& figure : figures)
-        if (metrics_of(std::span(&figure, 1)).empty()) names.push_back(figure.name);
+    for (const NamedCounter& counter : counters)
+        if (metrics_of(std::span(&counter, 1)).empty()) names.push_back(counter.name);
     return names;
 }
 

@@ -75,7 +75,7 @@ struct RecorderCounters {
     std::uint64_t attributes_cut = 0;
 };
 
-// The caller's estimate of the parent's clock minus ours, for rule 4.
+// The caller's estimate of the parent's clock minus ours.
 struct ClockOffset {
     std::int64_t offset_ns = 0;
     std::uint64_t error_ns = 0;  // The true offset lies within ± this.
@@ -113,7 +113,7 @@ private:
     };
     std::unique_ptr<Live> span_;
     base::TraceContext context_;
-    std::int64_t shift_ns_ = 0;  // Rule 4.
+    std::int64_t shift_ns_ = 0;
 };
 
 class Recorder {
@@ -136,12 +136,12 @@ public:
     [[nodiscard]] OpenSpan begin(const SpanSpec& spec, const OpenSpan& parent, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_child(spec, parent, start_unix_ns) : OpenSpan();
     }
-    // A child of what a peer sent; a root if `parent` is invalid. Rule 4. `start_unix_ns` 0: now; on our clock.
+    // A child of what a peer sent; a root if `parent` is invalid. `start_unix_ns` 0: now; on our clock.
     [[nodiscard]] OpenSpan begin_remote(const SpanSpec& spec, const base::TraceContext& parent,
                                         std::optional<ClockOffset> offset, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_remote(spec, parent, offset, start_unix_ns) : OpenSpan();
     }
-    // Forgets it: what it was begun for turned out not to be worth a span. Rule 6 does not count it.
+    // Forgets it: what it was begun for turned out not to be worth a span. It is not counted as lost.
     void discard(OpenSpan span) { span.span_.reset(); }
     // Ends and keeps it. An empty span is fine.
     void end(OpenSpan span) {
@@ -151,7 +151,7 @@ public:
         if (span) finish(std::move(span), end_unix_ns);
     }
     // The context of `span` as it leaves now with a message: with the time of sending on the trace's clock. None where
-    // it does not travel, see rule 2.
+    // it does not travel.
     [[nodiscard]] base::TraceContext outgoing(const OpenSpan& span) const {
         return leaving(span.context(), span.shift_ns_);
     }

@@ -69,7 +69,6 @@ TEST_F(RecorderTest, AChildIsInItsParentsTrace) {
     EXPECT_FALSE(spans[0].remote_parent);
 }
 
-// Rule 1.
 TEST_F(RecorderTest, WhatIsFilteredIsEmpty) {
     OpenSpan span = recorder.begin(kDetail);
     EXPECT_FALSE(span);
@@ -101,7 +100,6 @@ TEST(Recorder, NobodyListens) {
     EXPECT_EQ(recorder.logs_waiting(), 0U);
 }
 
-// Rule 2.
 TEST(Recorder, TheRootDecidesWhetherATraceIsSampled) {
     TestClock clock;
     Recorder never(with({Sampler::Root::always_off, 1, true}), base::Rng(1), clock);
@@ -148,7 +146,6 @@ TEST(Recorder, ARatioOfTracesIsSampled) {
     EXPECT_NEAR(sampled, 2500, 200);
 }
 
-// Rule 3.
 TEST(Recorder, TheOldestMakesRoom) {
     TestClock clock;
     RecorderConfig config;
@@ -167,7 +164,7 @@ TEST(Recorder, TheOldestMakesRoom) {
     EXPECT_EQ(recorder.take_logs(9)[0].body, "3");
 }
 
-// Rule 3: what waits is bounded by its bytes too, whatever the spans and log records are like.
+// What waits is bounded by its bytes too, whatever the spans and log records are like.
 TEST(Recorder, WhatWaitsKeepsToItsBytes) {
     TestClock clock;
     RecorderConfig config;
@@ -203,7 +200,6 @@ TEST(Recorder, ARecordLargerThanTheRingIsKeptAlone) {
     EXPECT_EQ(recorder.take_logs(1)[0].body, "second");
 }
 
-// Rule 4.
 TEST(Recorder, AChildNeverPrecedesItsRemoteParent) {
     TestClock ahead(kStart + 30 * kSecond);
     TestClock behind(kStart - 30 * kSecond);
@@ -263,7 +259,6 @@ TEST(Recorder, AnOffsetWithinItsErrorIsNotApplied) {
     EXPECT_EQ(spans[1].start_unix_ns, sent.sent_unix_ns);
 }
 
-// Rule 5.
 TEST(Recorder, AttributesAreBounded) {
     TestClock clock;
     RecorderConfig config;
@@ -282,7 +277,7 @@ TEST(Recorder, AttributesAreBounded) {
     EXPECT_EQ(recorder.counters().attributes_cut, 3U);
 }
 
-// Rule 5: what is cut ends between two characters.
+// What is cut ends between two characters.
 TEST(Recorder, TextIsCutBetweenCharacters) {
     TestClock clock;
     RecorderConfig config;
@@ -299,7 +294,6 @@ TEST(Recorder, TextIsCutBetweenCharacters) {
     EXPECT_EQ(recorder.counters().attributes_cut, 3U);
 }
 
-// Rule 6.
 TEST_F(RecorderTest, AForgottenSpanIsCounted) {
     {
         const OpenSpan span = recorder.begin(kWork);

@@ -300,7 +300,6 @@ void GossipLinks::take_frames(quic::ConnectionRef connection, quic::StreamRef st
         auto body = incoming.reader.next();
         if (body && !*body) return;
         if (body && take_frame(connection, link, incoming, **body, now, out)) continue;
-        // Rule 5.
         const bool had_topic = incoming.topic.has_value();
         ++(had_topic ? counters_.bad_frames : counters_.bad_headers);
         link.incoming.erase(stream);

@@ -45,7 +45,7 @@
 
 namespace grapevine::transport {
 
-inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial (rule 6).
+inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial.
 inline constexpr std::size_t kQueueWhileDialingMax = 256;  // Messages that wait for a connection.
 // Bytes that wait for QUIC, per stream: what four other neighbours (of an active view of five) may still send after
 // they were held back, 1.25 MB each, a burst of our own, and more.
@@ -103,7 +103,7 @@ public:
     void finish_topic(const base::EndpointId& peer, const base::TopicId& topic, base::TimePoint now);
     // No topic needs the peer: finish the streams, then close.
     void drop(const base::EndpointId& peer, base::TimePoint now);
-    // The way to the peer may be gone, for example because this machine lost an address: makes another connection, and
+    // The path to the peer may be gone, for example because this machine lost an address: makes another connection, and
     // goes over to it at once: messages wait until it is there.
     void renew(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
     // A word of another incarnation of the peer came: we send where it came from. As a rule that is so already; of two
@@ -112,7 +112,7 @@ public:
     // The peer is dead, or has no place here: close at once.
     void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
 
-    // Rule 6: to be called when the peer may have become a neighbour.
+    // To be called when the peer may have become a neighbour.
     void review(const base::EndpointId& peer);
 
     // Sends a packet that the peer must acknowledge.
@@ -229,7 +229,7 @@ private:
     telemetry::Ledger& ledger_;
     Candidates candidates_;
     IsNeighbor is_neighbor_;
-    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Rule 6; as a rule none.
+    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Usually empty.
     std::map<quic::ConnectionRef, Link> by_connection_;
     std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Of those that retire; as a rule none.
     std::map<base::EndpointId, Peer> peers_;

@@ -1,4 +1,4 @@
-// Rules 2, 3 and 6: which of several connections with a peer we send on, and which connections are closed.
+// Which of several connections with a peer we send on, and which connections are closed.
 
 #include <algorithm>
 #include <vector>
@@ -12,7 +12,6 @@ bool GossipLinks::are_crossed(const Link& one, const Link& other) {
     return one.origin != other.origin && between < kSimultaneousDial;
 }
 
-// Rule 2.
 void GossipLinks::choose_current(Peer& peer, quic::ConnectionRef fresh, base::TimePoint now) {
     const auto previous = peer.current;
     const Link* old = previous && *previous != fresh ? find_link(*previous) : nullptr;
@@ -51,7 +50,7 @@ void GossipLinks::retire(quic::ConnectionRef connection, Retirement retirement, 
     close_if_drained(connection, now);
 }
 
-// Rule 3. On a young connection the peer may not have opened its streams yet: what it sends while we close is lost. If
+// On a young connection the peer may not have opened its streams yet: what it sends while we close is lost. If
 // it takes that one for current, because the two did not cross as it saw them, it goes back after kDrainMax itself.
 void GossipLinks::close_if_drained(quic::ConnectionRef connection, base::TimePoint now) {
     Link* link = find_link(connection);
@@ -99,7 +98,6 @@ bool GossipLinks::go_back_to(quic::ConnectionRef connection, Link& link, base::T
     return true;
 }
 
-// Rule 6.
 void GossipLinks::review(const base::EndpointId& peer) {
     if (!prove_by_.contains(peer) || !is_neighbor_(peer)) return;
     prove_by_.erase(peer);

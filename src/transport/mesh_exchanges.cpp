@@ -54,13 +54,13 @@ void MeshSessions::begin(node::BeginExchange begin, base::TimePoint now, Session
 
 void MeshSessions::request(Request request, base::TimePoint now, SessionEffects& out) {
     const base::EndpointId peer = request.begin.peer;
-    if (const node::SessionChoice way = request.begin.way;
-        way == node::SessionChoice::existing || way == node::SessionChoice::any) {
+    if (const node::SessionChoice session = request.begin.session;
+        session == node::SessionChoice::existing || session == node::SessionChoice::any) {
         const auto newest = std::find_if(sessions_.rbegin(), sessions_.rend(), [&](const auto& item) {
             return item.second.peer == peer && item.second.greeted;
         });
         if (newest != sessions_.rend()) return open(newest->first, newest->second, std::move(request), now, out);
-        if (way == node::SessionChoice::existing) return fail(request, "there is no session", out);
+        if (session == node::SessionChoice::existing) return fail(request, "there is no session", out);
     }
     std::string error;
     Session* session = session_to(peer, now, error, out);
@@ -91,7 +91,7 @@ void MeshSessions::open(quic::ConnectionRef connection, Session& session, Reques
     exchange.deadline = begin.by.value_or(now + kMeshStreamMax);
     postpone(begin.frame, now - request.asked);
     write(connection, *stream, exchange, begin.frame, begin.last);
-    if (begin.way == node::SessionChoice::dial_again && !request.is_second) exchange.again = std::move(request);
+    if (begin.session == node::SessionChoice::dial_again && !request.is_second) exchange.again = std::move(request);
 }
 
 void MeshSessions::open_waiting(quic::ConnectionRef connection, Session& session, base::TimePoint now,
@@ -106,7 +106,7 @@ void MeshSessions::send(const node::SendFrame& frame, base::TimePoint now, Sessi
     const auto [connection, stream] = place->second;
     Exchange& exchange = *find(connection, stream);
     if (exchange.fin) return;
-    if (frame.last == node::Last::no)  // Rule 3.
+    if (frame.last == node::Last::no)
         exchange.deadline = std::min(now + kMeshStreamMax, exchange.begun + kMeshTurnsMax);
     write(connection, stream, exchange, frame.frame, frame.last);
     end_if_finished(connection, stream, now, out);

@@ -118,7 +118,6 @@ void MeshSessions::on_connected(const quic::Connected& event, base::TimePoint no
     write(event.connection, *stream, exchange, hello, Last::yes);
 }
 
-// Rules 1 and 2.
 void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello,
                             telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out) {
     const Session& session = sessions_.at(connection);
@@ -217,7 +216,7 @@ void MeshSessions::end_session(quic::ConnectionRef connection, const std::string
     const auto standing = session.greeted ? std::optional(session.standing) : std::nullopt;
     out.push_back(SessionEnded{connection, session.peer, standing});
     if (session.wanted || session.told_up) out.push_back(SessionDown{session.peer, end_of(session), error});
-    for (Request& repeated : again) {  // Rule 5.
+    for (Request& repeated : again) {
         repeated.is_second = true;
         request(std::move(repeated), now, out);
     }
@@ -249,7 +248,6 @@ bool MeshSessions::heard_since(quic::ConnectionRef connection, base::TimePoint t
     return heard && *heard > then;
 }
 
-// Rule 3.
 void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
     std::vector<Place> late;
     std::vector<base::EndpointId> slow_dials;

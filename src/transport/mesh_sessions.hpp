@@ -105,12 +105,12 @@ private:
     struct Request {
         node::BeginExchange begin;
         base::TimePoint asked;
-        bool is_second = false;  // Rule 5.
+        bool is_second = false;
     };
     struct Exchange {                  // One stream.
         std::optional<ExchangeId> id;  // Absent: it is for a hello, or has not begun.
         bool is_greeting = false;
-        std::optional<Request> again;  // Rule 5; until something came.
+        std::optional<Request> again;  // For one retry, until something came.
         wire::MeshFrameReader reader;
         base::Bytes pending;
         bool fin = false;       // This side says no more,
@@ -133,7 +133,7 @@ private:
         bool turned_away = false;  // Its hello was refused: it has nothing to say any more.
         std::size_t users = 0;     // Streams of the peer that carry deliveries, and streams by name.
         base::TimePoint idle_since;
-        std::optional<base::TimePoint> probe_at;  // Rule 7; while it is wanted and greeted.
+        std::optional<base::TimePoint> probe_at;  // While it is wanted and greeted.
         std::optional<base::TimePoint> probed_at;
         std::uint64_t hello_sent_unix_ns = 0;  // Ours, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
@@ -159,7 +159,7 @@ private:
                       base::TimePoint now, SessionEffects& out);
     void reset_exchange(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code,
                         std::string_view error, base::TimePoint now, SessionEffects& out);
-    // Rule 10. False: the stream, or the session, is over.
+    // False: the stream, or the session, is over.
     bool pass_over_unknown(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now,
                            SessionEffects& out);
     void take_frames(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now, SessionEffects& out);
@@ -172,7 +172,7 @@ private:
                    base::TimePoint now, SessionEffects& out);
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, PeerRole standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
-    // Rule 9. The table is full. Absent: nobody makes room.
+    // The table is full. Absent: nobody makes room.
     [[nodiscard]] std::optional<quic::ConnectionRef> guest_to_go(const base::SocketAddr& newcomer) const;
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,

@@ -1,4 +1,4 @@
-// rule 7: sessions whose peer's life is over.
+// Sessions whose peer has restarted.
 
 #include <vector>
 

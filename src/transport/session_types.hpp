@@ -35,7 +35,7 @@ inline constexpr std::uint64_t kCloseViolation = 1;
 inline constexpr std::uint64_t kCloseRefused = 2;
 
 using node::PeerRole;
-// What the node says of peers (mesh_sessions.hpp, rule 2).
+// What the node says of peers.
 struct PeerPolicy {
     std::function<node::Judgement(const base::EndpointId&, const wire::Hello&, node::Caller, base::TimePoint)> judge;
     std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // What our hello to the peer shows.
@@ -106,7 +106,7 @@ struct SessionCounters {
     std::uint64_t refused_version = 0, refused_by_peer = 0, refused_outsider = 0;
     std::uint64_t closed_by_admission = 0, bad_frames = 0, unknown_frames = 0, stream_timeouts = 0;
     std::uint64_t requests_dropped = 0, connections_refused = 0, silent = 0;
-    std::uint64_t dropped_for_room = 0;  // Sessions: rule 9.
+    std::uint64_t dropped_for_room = 0;  // Sessions.
     std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
 };
 

@@ -10,7 +10,7 @@ void TopicPacing::on_written(const TopicStream& stream, std::size_t taken, std::
     if (full.taken >= kProgressBytes) full = {now};
 }
 
-// Rule 4, also where the queue overflows before the time is over.
+// Also where the queue overflows before the time is over.
 void TopicPacing::on_missed(const TopicStream& stream) {
     fall_behind(stream);
     ++behind_[stream];

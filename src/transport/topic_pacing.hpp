@@ -11,7 +11,7 @@
 //  3. An author may broadcast kBurstMessages and kBurstBytes in kBurstTime. Who gets a message by announcement alone
 //     asks for it after a while, and by then it must still be in the stores of others (broadcast/message_store.hpp).
 //  4. One slow peer does not stall the others for ever. A stream of which less than kProgressBytes were taken in
-//     kStallMax falls behind: nobody waits for it, and it misses what does not fit (gossip_links.hpp, rule 4), until
+//     kStallMax falls behind: nobody waits for it, and it misses what does not fit, until
 //     all that waits for it was taken. Both are reported.
 //
 // Bounds: as many streams as there are links and topics; as many held streams as neighbours may open.
@@ -81,7 +81,6 @@ public:
     // For what this neighbour sends: it does not wait for itself, or two could wait for each other.
     [[nodiscard]] bool has_room_for(const base::TopicId& topic, const base::EndpointId& sender) const;
 
-    // Rule 3.
     [[nodiscard]] bool may_broadcast(const base::TopicId& topic, base::TimePoint now) const;
     void on_broadcast(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> burst_end(const base::TopicId& topic) const;

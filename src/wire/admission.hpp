@@ -3,10 +3,10 @@
 // The authority's words about a closed mesh: a ticket, which says that a node may be in it or visit it, and the list of
 // tickets that are revoked. Both are signed with the mesh's authority key (Ed25519), which no node holds.
 //
-// An envelope is, as that of a statement: kind u8, authority's id (32 bytes), body (length and bytes), signature (64
-// bytes) over the domain string and the body. The domains are "grapevine admission ticket 1" and "grapevine revocation
-// list 1", so that neither is ever taken for the other or for a statement. The kinds differ from those of statements,
-// since a list travels on the mesh's topic, too.
+// An envelope is, as that of a signed message: kind u8, authority's id (32 bytes), body (length and bytes), signature
+// (64 bytes) over the domain string and the body. The domains are "grapevine admission ticket 1" and "grapevine
+// revocation list 1", so that neither is ever taken for the other or for a signed message. The kinds differ from those
+// of signed messages, since a list travels on the mesh's topic, too.
 //
 // Body of a ticket, in postcard: version u8 · mesh · node id (32 bytes) · use u8 · list of types · expiry u64 · serial
 // u64. Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the
@@ -14,8 +14,8 @@
 //
 // Rules, with their reasons:
 //  1. There is one form only: shortest varints, types and serials in strictly ascending order, nothing after the last
-//     field and nothing after the signature. A statement ignores fields that it does not know; here a field may narrow
-//     what is allowed, and whoever overlooks it would allow too much. So a new field is a new version.
+//     field and nothing after the signature. A signed message ignores fields that it does not know; here a field may
+//     narrow what is allowed, and whoever overlooks it would allow too much. So a new field is a new version.
 //  2. Every ticket expires, at kExpiryMax at the latest: a key that was lost must not open a mesh for ever, and a list
 //     of revocations can forget what has expired.
 //  3. A member's ticket names at most kTicketTypesMax node types; none: any. A visitor has no type in the mesh.
@@ -92,7 +92,7 @@ struct Signed {
 using SignedTicket = Signed<AdmissionTicket>;
 using SignedRevocations = Signed<RevocationList>;
 
-// Rules 2 to 4 and those of names. The error names the field and the rule, without saying of what it is a field.
+// Checks times, limits and names. The error names the field and the rule, without saying of what it is a field.
 base::Status check(const AdmissionTicket& ticket);
 base::Status check(const RevocationList& list);
 base::Status check_expiry(std::uint64_t expires_unix_s);

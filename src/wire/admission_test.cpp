@@ -181,7 +181,7 @@ TEST(Admission, EveryCutOfABodyIsMalformed) {
     }
 }
 
-// Rule 1: one form only, so that no restriction is overlooked and nobody makes a second message of a signed one.
+// One form only, so that no restriction is overlooked and nobody makes a second message of a signed one.
 TEST(Admission, ThereIsOneFormOnly) {
     EXPECT_EQ(ticket_error(ticket_envelope(kTicketBody + "00")).message,
               "admission ticket: end: bytes after the last field");
@@ -209,7 +209,6 @@ TEST(AdmissionTicket, TypesAscendAndAVisitorHasNone) {
               "admission ticket: types: 9 items where 8 are allowed");
 }
 
-// Rule 2.
 TEST(Admission, EverythingExpires) {
     EXPECT_EQ(ticket_error(ticket_envelope(replaced(kTicketBody, "80a4a7da06", "00"))).message,
               "admission ticket: expiry: must be given, every ticket expires");
@@ -276,9 +275,10 @@ TEST(Admission, ASignatureForAnotherPurposeOrByAnotherIsRefused) {
     std::copy(id.bytes.begin(), id.bytes.end(), forged.begin() + 1);
     EXPECT_EQ(ticket_error(forged).message, "admission ticket: not signed by authority " + id.short_hex());
     EXPECT_TRUE(read_ticket(forged)) << "reading does not look at the signature";
-    EXPECT_EQ(open_statement(sign_ticket(key_of(1), typical()).envelope).error().fault, StatementFault::unknown_kind);
-    EXPECT_EQ(open_statement(sign_revocations(key_of(1), typical_list()).envelope).error().fault,
-              StatementFault::unknown_kind);
+    EXPECT_EQ(open_signed_message(sign_ticket(key_of(1), typical()).envelope).error().fault,
+              SignedMessageFault::unknown_kind);
+    EXPECT_EQ(open_signed_message(sign_revocations(key_of(1), typical_list()).envelope).error().fault,
+              SignedMessageFault::unknown_kind);
 }
 
 TEST(Admission, AMemoRemembersWhatHeldAndNothingElse) {
@@ -299,7 +299,6 @@ TEST(Admission, AMemoRemembersWhatHeldAndNothingElse) {
     EXPECT_FALSE(signature_holds(other));
 }
 
-// Rule 4, and the limit of a ticket.
 TEST(Admission, TheLargestFitTheirLimits) {
     AdmissionTicket ticket = typical();
     ticket.mesh = std::string(kNameMax, 'm');

@@ -42,7 +42,7 @@ struct DhtAnswer {
 base::Bytes encode_dht_get(std::uint16_t transaction, const DhtId& self, const DhtId& target);
 base::Bytes encode_dht_put(std::uint16_t transaction, const DhtId& self, const base::EndpointId& key,
                            const PkarrPacket& item, const std::string& token);
-// Errors: no answer, but a question or an error of the node; a rule of bencoding; a size.
+// Errors: no answer, but a query or an error of the node; a rule of bencoding; a size.
 base::Result<DhtAnswer> decode_dht_answer(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -109,24 +109,24 @@ std::vector<base::EndpointId> read_neighbors(Reader& in) {
 
 // What can be wrong besides the form; the Reader holds the form's error.
 struct Check {
-    std::optional<StatementError> error;
-    void refuse(StatementFault fault, std::string message) {
-        if (!error) error = StatementError{fault, std::move(message)};
+    std::optional<SignedMessageError> error;
+    void refuse(SignedMessageFault fault, std::string message) {
+        if (!error) error = SignedMessageError{fault, std::move(message)};
     }
 };
 
 void check_version(std::uint8_t version, const Reader& in, Check& check) {
     if (in.ok() && version != kDigestVersion)
-        check.refuse(StatementFault::unknown_version, "statement: version " + std::to_string(version) + " where " +
-                                                          std::to_string(kDigestVersion) + " is known");
+        check.refuse(SignedMessageFault::unknown_version, "signed message: version " + std::to_string(version) +
+                                                              " where " + std::to_string(kDigestVersion) + " is known");
 }
 
 // Any length is read, so that a name that is too long counts as a bad name and not as a broken body.
 std::string read_name(Reader& in, std::string_view what, Check& check) {
-    const base::ByteView text = in.bytes(what, kStatementMax);
+    const base::ByteView text = in.bytes(what, kSignedMessageMax);
     auto name = parse_name(what, base::as_text(text));
     if (name) return *std::move(name);
-    if (in.ok()) check.refuse(StatementFault::bad_name, "statement: " + name.error().message);
+    if (in.ok()) check.refuse(SignedMessageFault::bad_name, "signed message: " + name.error().message);
     return {};
 }
 
@@ -165,11 +165,11 @@ Accusation read_accusation(Reader& in, Check& check) {
     return accusation;
 }
 
-tl::unexpected<StatementError> refuse(StatementFault fault, std::string message) {
-    return tl::unexpected<StatementError>(StatementError{fault, std::move(message)});
+tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string message) {
+    return tl::unexpected<SignedMessageError>(SignedMessageError{fault, std::move(message)});
 }
 
-tl::expected<Claim, StatementError> read_claim(std::uint8_t kind, base::ByteView body) {
+tl::expected<Claim, SignedMessageError> read_claim(std::uint8_t kind, base::ByteView body) {
     Reader in(kind == kDigestKind ? "digest" : "accusation", body);
     Check check;
     Claim claim;
@@ -179,7 +179,7 @@ tl::expected<Claim, StatementError> read_claim(std::uint8_t kind, base::ByteView
         claim = read_accusation(in, check);
     // A later version may have another form, and a refused name is no broken form: what was found first is the cause.
     if (check.error) return tl::unexpected(*check.error);
-    if (!in.ok()) return refuse(StatementFault::malformed, in.error().message);
+    if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
     return claim;
 }
 
@@ -203,7 +203,7 @@ base::Result<std::string> parse_name(std::string_view what, std::string_view tex
     return base::invalid(std::string(what) + " '" + base::printable(text) + "': must match [a-z0-9][a-z0-9-]{0,62}");
 }
 
-Statement sign(const base::SecretKey& key, Claim claim) {
+SignedMessage sign(const base::SecretKey& key, Claim claim) {
     Writer body(kTypicalBody);
     std::visit(
         [&](auto& value) {
@@ -212,43 +212,47 @@ Statement sign(const base::SecretKey& key, Claim claim) {
         },
         claim);
     const std::uint8_t kind = std::holds_alternative<Digest>(claim) ? kDigestKind : kAccusationKind;
-    return Statement{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
+    return SignedMessage{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
 }
 
-std::string_view name(StatementFault fault) {
+std::string_view name(SignedMessageFault fault) {
     switch (fault) {
-        case StatementFault::malformed: return "malformed";
-        case StatementFault::oversized: return "oversized";
-        case StatementFault::unknown_version: return "unknown_version";
-        case StatementFault::unknown_kind: return "unknown_kind";
-        case StatementFault::bad_signature: return "bad_signature";
-        case StatementFault::bad_name: return "bad_name";
+        case SignedMessageFault::malformed: return "malformed";
+        case SignedMessageFault::oversized: return "oversized";
+        case SignedMessageFault::unknown_version: return "unknown_version";
+        case SignedMessageFault::unknown_kind: return "unknown_kind";
+        case SignedMessageFault::bad_signature: return "bad_signature";
+        case SignedMessageFault::bad_name: return "bad_name";
     }
     return "unknown";
 }
 
-tl::expected<Statement, StatementError> open_statement(base::ByteView bytes, base::VerificationMemo* memo) {
-    if (bytes.size() > kStatementMax)
-        return refuse(StatementFault::oversized, "statement: " + std::to_string(bytes.size()) + " bytes where " +
-                                                     std::to_string(kStatementMax) + " are allowed");
-    const auto envelope = read_envelope("statement", bytes, kStatementMax);
-    if (!envelope) return refuse(StatementFault::malformed, envelope.error().message);
+tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView bytes,
+                                                                    base::VerificationMemo* memo) {
+    if (bytes.size() > kSignedMessageMax)
+        return refuse(SignedMessageFault::oversized, "signed message: " + std::to_string(bytes.size()) +
+                                                         " bytes where " + std::to_string(kSignedMessageMax) +
+                                                         " are allowed");
+    const auto envelope = read_envelope("signed message", bytes, kSignedMessageMax);
+    if (!envelope) return refuse(SignedMessageFault::malformed, envelope.error().message);
     if (envelope->kind != kDigestKind && envelope->kind != kAccusationKind)
-        return refuse(StatementFault::unknown_kind, "statement: unknown kind " + std::to_string(envelope->kind));
+        return refuse(SignedMessageFault::unknown_kind,
+                      "signed message: unknown kind " + std::to_string(envelope->kind));
     auto claim = read_claim(envelope->kind, envelope->body);
     if (!claim) return tl::unexpected(claim.error());
     if (!signature_holds(kDomain, *envelope, bytes, memo))
-        return refuse(StatementFault::bad_signature, "statement: not signed by " + envelope->signer.short_hex());
-    return Statement{envelope->signer, *std::move(claim), base::Bytes(bytes.begin(), bytes.end())};
+        return refuse(SignedMessageFault::bad_signature,
+                      "signed message: not signed by " + envelope->signer.short_hex());
+    return SignedMessage{envelope->signer, *std::move(claim), base::Bytes(bytes.begin(), bytes.end())};
 }
 
-std::optional<StatementOrigin> origin_of(base::ByteView bytes) {
-    if (bytes.size() > kStatementMax) return std::nullopt;
-    const auto envelope = read_envelope("statement", bytes, kStatementMax);
+std::optional<SignedMessageOrigin> origin_of(base::ByteView bytes) {
+    if (bytes.size() > kSignedMessageMax) return std::nullopt;
+    const auto envelope = read_envelope("signed message", bytes, kSignedMessageMax);
     if (!envelope || (envelope->kind != kDigestKind && envelope->kind != kAccusationKind)) return std::nullopt;
     const auto claim = read_claim(envelope->kind, envelope->body);
     if (!claim) return std::nullopt;
-    return StatementOrigin{envelope->signer, std::visit([](const auto& value) { return value.context; }, *claim)};
+    return SignedMessageOrigin{envelope->signer, std::visit([](const auto& value) { return value.context; }, *claim)};
 }
 
 }  // namespace grapevine::wire

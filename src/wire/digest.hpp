@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node says about itself and about others on its mesh's topic: signed, sequenced statements.
+// What a node says about itself and about others on its mesh's topic: signed messages with sequence numbers.
 //
 // An envelope is: kind u8, signer id (32 bytes), body (length and bytes), signature (64 bytes) over
 // "grapevine statement 1" || kind || body. The body is kept as it came, so that whoever forwards it forwards exactly
@@ -13,10 +13,10 @@
 // memory budget u32 · context · ticket · release · upkeep u8 · observed (no bytes). Body of an accusation (kind 2):
 // version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 · context. The context
 // (wire/trace_codec.hpp) is that of the span in which the author said it: it is signed with the rest, so that nobody on
-// the way can move a statement to another trace. The ticket is the author's admission to a closed mesh, the bytes of
-// its envelope (wire/admission.hpp); in an open mesh there is none. The context and all after it are TrailingFields
+// the way can move a signed message to another trace. The ticket is the author's admission to a closed mesh, the bytes
+// of its envelope (wire/admission.hpp); in an open mesh there is none. The context and all after it are TrailingFields
 // (wire/postcard.hpp). With the longest names and ticket, and as many direct addresses and neighbours as are allowed, a
-// digest is still a statement.
+// digest is still a signed message.
 
 #include <compare>
 #include <cstddef>
@@ -44,13 +44,13 @@ inline constexpr std::uint8_t kAccusationKind = 2;
 inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes and node types.
 inline constexpr std::size_t kDigestAddrsMax = 8;
 inline constexpr std::size_t kDigestNeighborsMax = 16;
-inline constexpr std::size_t kStatementMax =
+inline constexpr std::size_t kSignedMessageMax =
     2048;  // Bytes of one envelope. Target for a digest: 512 with seven neighbours.
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
 base::Result<std::string> parse_name(std::string_view what, std::string_view text);
 
-// Grows by one with every statement of a node about itself; the larger wins, whatever any clock says.
+// Grows by one with every signed message of a node about itself; the larger wins, whatever any clock says.
 struct Sequence {
     std::uint64_t value = 0;
     friend auto operator<=>(const Sequence&, const Sequence&) = default;
@@ -112,19 +112,19 @@ struct Accusation {
 
 using Claim = std::variant<Digest, Accusation>;
 
-// A statement whose signature was checked, with its bytes as signed.
-struct Statement {
+// A signed message whose signature was checked, with its bytes as signed.
+struct SignedMessage {
     base::EndpointId signer;
     Claim claim;
     base::Bytes envelope;
-    friend bool operator==(const Statement&, const Statement&) = default;
+    friend bool operator==(const SignedMessage&, const SignedMessage&) = default;
 };
 
 // Signs a claim. Names must be valid (our own bug otherwise). A digest's addresses are sorted, and lists over their
 // limit are cut, in the envelope and in the claim returned.
-Statement sign(const base::SecretKey& key, Claim claim);
+SignedMessage sign(const base::SecretKey& key, Claim claim);
 
-enum class StatementFault : std::uint8_t {
+enum class SignedMessageFault : std::uint8_t {
     malformed,
     oversized,
     unknown_version,
@@ -132,25 +132,26 @@ enum class StatementFault : std::uint8_t {
     bad_signature,
     bad_name
 };
-inline constexpr std::size_t kStatementFaults = 6;
-std::string_view name(StatementFault fault);
+inline constexpr std::size_t kSignedMessageFaults = 6;
+std::string_view name(SignedMessageFault fault);
 
-// Why a statement is refused, for counting by cause.
-struct StatementError {
-    StatementFault fault = StatementFault::malformed;
+// Why a signed message is refused, for counting by cause.
+struct SignedMessageError {
+    SignedMessageFault fault = SignedMessageFault::malformed;
     std::string message;
 };
 // Checks size, form, version and names first, because they are cheap, and the signature last; nothing is returned
 // unless all hold.
 // A signature that `memo` knows is not verified again; one that holds is added.
-tl::expected<Statement, StatementError> open_statement(base::ByteView envelope, base::VerificationMemo* memo = nullptr);
+tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView envelope,
+                                                                    base::VerificationMemo* memo = nullptr);
 
-// Who says a statement, and in which span: for tracing only, since the signature is not verified. Nothing for what has
-// not the form of a statement.
-struct StatementOrigin {
+// Who says a signed message, and in which span: for tracing only, since the signature is not verified. Nothing for what
+// has not the form of a signed message.
+struct SignedMessageOrigin {
     base::EndpointId signer;
     base::TraceContext context;
 };
-std::optional<StatementOrigin> origin_of(base::ByteView envelope);
+std::optional<SignedMessageOrigin> origin_of(base::ByteView envelope);
 
 }  // namespace grapevine::wire

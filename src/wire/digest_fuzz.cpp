@@ -1,5 +1,5 @@
-// Statements: arbitrary bytes as an envelope, and the same bytes as the body of a well-signed one, so that the fuzzer
-// gets past the signature. What opens, signs again to a statement with the same claim.
+// Signed messages: arbitrary bytes as an envelope, and the same bytes as the body of a well-signed one, so that the
+// fuzzer gets past the signature. What opens, signs again to a signed message with the same claim.
 
 #include <cstddef>
 #include <cstdint>
@@ -43,21 +43,21 @@ bool agrees(const wire::HeaderPeek& seen, const wire::Claim& claim) {
 void check(base::ByteView bytes) {
     (void)wire::origin_of(bytes);
     (void)wire::peek_header(bytes);
-    const auto statement = wire::open_statement(bytes);
-    if (!statement) {
-        require(!statement.error().message.empty());
+    const auto signed_message = wire::open_signed_message(bytes);
+    if (!signed_message) {
+        require(!signed_message.error().message.empty());
         return;
     }
-    require(statement->envelope == base::Bytes(bytes.begin(), bytes.end()));
+    require(signed_message->envelope == base::Bytes(bytes.begin(), bytes.end()));
     const auto seen = wire::peek_header(bytes);
-    require(seen && seen->signer == statement->signer && agrees(*seen, statement->claim));
+    require(seen && seen->signer == signed_message->signer && agrees(*seen, signed_message->claim));
     const auto origin = wire::origin_of(bytes);
-    require(origin && origin->signer == statement->signer);
-    require(origin->context == std::visit([](const auto& claim) { return claim.context; }, statement->claim));
-    const wire::Statement again = wire::sign(key(), statement->claim);
-    require(again.claim == statement->claim);
-    const auto opened = wire::open_statement(again.envelope);
-    require(opened && opened->claim == statement->claim);
+    require(origin && origin->signer == signed_message->signer);
+    require(origin->context == std::visit([](const auto& claim) { return claim.context; }, signed_message->claim));
+    const wire::SignedMessage again = wire::sign(key(), signed_message->claim);
+    require(again.claim == signed_message->claim);
+    const auto opened = wire::open_signed_message(again.envelope);
+    require(opened && opened->claim == signed_message->claim);
 }
 
 }  // namespace

@@ -61,18 +61,18 @@ base::Bytes envelope(std::uint8_t kind, const base::Bytes& body, const base::Sec
     return out.take();
 }
 
-base::Bytes body_of(const Statement& statement) {
-    Reader in("test", statement.envelope);
+base::Bytes body_of(const SignedMessage& signed_message) {
+    Reader in("test", signed_message.envelope);
     in.u8("kind");
     in.id<EndpointId>("signer");
-    const base::ByteView body = in.bytes("body", kStatementMax);
+    const base::ByteView body = in.bytes("body", kSignedMessageMax);
     return {body.begin(), body.end()};
 }
 
-StatementFault fault_of(const base::Bytes& bytes) {
-    const auto statement = open_statement(bytes);
-    EXPECT_FALSE(statement);
-    return statement ? StatementFault{} : statement.error().fault;
+SignedMessageFault fault_of(const base::Bytes& bytes) {
+    const auto signed_message = open_signed_message(bytes);
+    EXPECT_FALSE(signed_message);
+    return signed_message ? SignedMessageFault{} : signed_message.error().fault;
 }
 
 // The body of a typical digest in which `from` is replaced by `to`.
@@ -100,39 +100,39 @@ TEST(Digest, BytesOfTheBodyArePinned) {
         "05 c801",               // messages sent, received
         "0c 8040 e807 808004"    // load
     }));
-    const Statement statement = sign(key_of(1), typical());
-    EXPECT_EQ(body_of(statement), expected);
-    EXPECT_EQ(statement.envelope, envelope(1, expected));
+    const SignedMessage signed_message = sign(key_of(1), typical());
+    EXPECT_EQ(body_of(signed_message), expected);
+    EXPECT_EQ(signed_message.envelope, envelope(1, expected));
 }
 
 TEST(Digest, TheWholeEnvelopeIsPinned) {
-    const Statement statement = sign(key_of(1), typical());
-    EXPECT_EQ(base::hex_encode(base::ByteView(statement.envelope).last(64)),
+    const SignedMessage signed_message = sign(key_of(1), typical());
+    EXPECT_EQ(base::hex_encode(base::ByteView(signed_message.envelope).last(64)),
               "5a16b29a69618b2c5b52c9228c7da9c2f849c54e9ddd2f449160e201cfa74dd7"
               "69afbbc74fe5cb2c8fd5dfe6fbab5780e9d88194f51ed80803afe26326171907");
-    EXPECT_EQ(base::Bytes(statement.envelope.begin(), statement.envelope.begin() + 34),
+    EXPECT_EQ(base::Bytes(signed_message.envelope.begin(), signed_message.envelope.begin() + 34),
               hex(concat({"01", kId1, "4b"})));
-    EXPECT_EQ(statement.envelope.size(), 34U + 75 + 64);
+    EXPECT_EQ(signed_message.envelope.size(), 34U + 75 + 64);
 }
 
 TEST(Accusation, BytesOfTheBodyArePinned) {
-    const Statement statement = sign(key_of(1), accusation());
+    const SignedMessage signed_message = sign(key_of(1), accusation());
     const base::Bytes expected = hex(concat({"01 05 6d65736831", kId2a, "ac02 01 01"}));
-    EXPECT_EQ(body_of(statement), expected);
-    EXPECT_EQ(statement.envelope, envelope(2, expected));
+    EXPECT_EQ(body_of(signed_message), expected);
+    EXPECT_EQ(signed_message.envelope, envelope(2, expected));
 }
 
-TEST(Statement, AContextIsSignedWithTheRest) {
+TEST(SignedMessage, AContextIsSignedWithTheRest) {
     for (Claim claim : {Claim(typical()), Claim(accusation())}) {
         const base::Bytes bare = body_of(sign(key_of(1), claim));
         std::visit([](auto& value) { value.context = testing::sampled_context(); }, claim);
-        const Statement statement = sign(key_of(1), claim);
+        const SignedMessage signed_message = sign(key_of(1), claim);
         base::Bytes expected = bare;
         for (const std::uint8_t byte : hex(testing::kContextHex))
             expected.push_back(byte);
-        EXPECT_EQ(body_of(statement), expected);
-        EXPECT_EQ(open_statement(statement.envelope)->claim, claim);
-        const auto origin = origin_of(statement.envelope);
+        EXPECT_EQ(body_of(signed_message), expected);
+        EXPECT_EQ(open_signed_message(signed_message.envelope)->claim, claim);
+        const auto origin = origin_of(signed_message.envelope);
         ASSERT_TRUE(origin);
         EXPECT_EQ(origin->signer, id_of<EndpointId>(kId1));
         EXPECT_EQ(origin->context, testing::sampled_context());
@@ -153,17 +153,17 @@ TEST(Digest, ATicketFollowsTheContext) {
     base::Bytes expected = bare;
     for (const std::uint8_t byte : hex("00 01 03 112233"))
         expected.push_back(byte);
-    const Statement alone = sign(key_of(1), digest);
+    const SignedMessage alone = sign(key_of(1), digest);
     EXPECT_EQ(body_of(alone), expected);
-    EXPECT_EQ(open_statement(alone.envelope)->claim, Claim(digest));
+    EXPECT_EQ(open_signed_message(alone.envelope)->claim, Claim(digest));
 
     digest.context = testing::sampled_context();
     expected = bare;
     for (const std::uint8_t byte : hex(concat({testing::kContextHex, "01 03 112233"})))
         expected.push_back(byte);
-    const Statement traced = sign(key_of(1), digest);
+    const SignedMessage traced = sign(key_of(1), digest);
     EXPECT_EQ(body_of(traced), expected);
-    EXPECT_EQ(open_statement(traced.envelope)->claim, Claim(digest));
+    EXPECT_EQ(open_signed_message(traced.envelope)->claim, Claim(digest));
     EXPECT_EQ(origin_of(traced.envelope)->context, testing::sampled_context());
 }
 
@@ -171,27 +171,27 @@ TEST(Digest, ATicketThatIsCutOrTooLongIsMalformed) {
     Digest digest = typical();
     digest.ticket = base::Bytes(kAdmissionTicketMax, 7);
     const base::Bytes body = body_of(sign(key_of(1), digest));
-    ASSERT_TRUE(open_statement(envelope(1, body)));
+    ASSERT_TRUE(open_signed_message(envelope(1, body)));
     const std::size_t bare = body_of(sign(key_of(1), typical())).size();
     // Cut before its length, it is no ticket but the mark of one.
     for (std::size_t size = bare + 2; size < body.size(); ++size) {
         const base::Bytes cut(body.begin(), body.begin() + static_cast<std::ptrdiff_t>(size));
-        EXPECT_EQ(fault_of(envelope(1, cut)), StatementFault::malformed) << size;
+        EXPECT_EQ(fault_of(envelope(1, cut)), SignedMessageFault::malformed) << size;
     }
     Writer longer;
     longer.raw(base::ByteView(body).first(bare + 2));
     longer.bytes(base::Bytes(kAdmissionTicketMax + 1, 7));
-    EXPECT_EQ(fault_of(envelope(1, longer.take())), StatementFault::malformed);
+    EXPECT_EQ(fault_of(envelope(1, longer.take())), SignedMessageFault::malformed);
 }
 
-TEST(Statement, WhatIsSignedOpens) {
+TEST(SignedMessage, WhatIsSignedOpens) {
     for (const Claim& claim : {Claim(typical()), Claim(accusation())}) {
-        const Statement statement = sign(key_of(1), claim);
-        EXPECT_EQ(statement.signer, id_of<EndpointId>(kId1));
-        EXPECT_EQ(statement.claim, claim);
-        const auto opened = open_statement(statement.envelope);
+        const SignedMessage signed_message = sign(key_of(1), claim);
+        EXPECT_EQ(signed_message.signer, id_of<EndpointId>(kId1));
+        EXPECT_EQ(signed_message.claim, claim);
+        const auto opened = open_signed_message(signed_message.envelope);
         ASSERT_TRUE(opened);
-        EXPECT_EQ(*opened, statement);
+        EXPECT_EQ(*opened, signed_message);
     }
 }
 
@@ -245,40 +245,40 @@ TEST(Digest, TheLargestFitsAGossipMessage) {
     digest.context = testing::sampled_context();
     digest.ticket = base::Bytes(kAdmissionTicketMax, 7);
     digest.release = Release{{~0U, ~0U, ~0U}};
-    const Statement statement = sign(key_of(1), digest);
-    EXPECT_LE(statement.envelope.size(), kStatementMax);
-    EXPECT_TRUE(open_statement(statement.envelope));
+    const SignedMessage signed_message = sign(key_of(1), digest);
+    EXPECT_LE(signed_message.envelope.size(), kSignedMessageMax);
+    EXPECT_TRUE(open_signed_message(signed_message.envelope));
 }
 
-TEST(Statement, SigningCutsListsToTheirLimits) {
+TEST(SignedMessage, SigningCutsListsToTheirLimits) {
     Digest digest = typical();
     digest.neighbors.assign(kDigestNeighborsMax + 1, filled<EndpointId>(9));
     digest.addrs.clear();
     for (std::uint16_t port = 20; port > 0; --port)
         digest.addrs.emplace_back(base::SocketAddr::v4(10, 0, 0, 1, port));
-    const Statement statement = sign(key_of(1), digest);
-    const auto& claim = std::get<Digest>(statement.claim);
+    const SignedMessage signed_message = sign(key_of(1), digest);
+    const auto& claim = std::get<Digest>(signed_message.claim);
     EXPECT_EQ(claim.neighbors.size(), kDigestNeighborsMax);
     EXPECT_EQ(claim.addrs.size(), kDigestAddrsMax);
     EXPECT_EQ(claim.addrs.front(), TransportAddr(base::SocketAddr::v4(10, 0, 0, 1, 1)));
-    EXPECT_EQ(open_statement(statement.envelope)->claim, statement.claim);
+    EXPECT_EQ(open_signed_message(signed_message.envelope)->claim, signed_message.claim);
 }
 
-TEST(Statement, FieldsThatCameLaterAreIgnoredAndKept) {
+TEST(SignedMessage, FieldsThatCameLaterAreIgnoredAndKept) {
     base::Bytes body = body_of(sign(key_of(1), typical()));
     body.push_back(0x77);
     const base::Bytes bytes = envelope(1, body);
-    const auto opened = open_statement(bytes);
+    const auto opened = open_signed_message(bytes);
     ASSERT_TRUE(opened);
     EXPECT_EQ(opened->claim, Claim(typical()));
     EXPECT_EQ(opened->envelope, bytes) << "it is forwarded as it came";
 }
 
-TEST(Statement, WhatALaterReleaseSaysOfItselfDoesNotHideIt) {
-    EXPECT_EQ(open_statement(envelope(1, changed_body("ac02 00 80", "ac02 02 80")))->claim, Claim(typical()));
+TEST(SignedMessage, WhatALaterReleaseSaysOfItselfDoesNotHideIt) {
+    EXPECT_EQ(open_signed_message(envelope(1, changed_body("ac02 00 80", "ac02 02 80")))->claim, Claim(typical()));
     base::Bytes reason = body_of(sign(key_of(1), accusation()));
     reason.back() = 3;
-    EXPECT_EQ(std::get<Accusation>(open_statement(envelope(2, reason))->claim).reason, AccusationReason::silent);
+    EXPECT_EQ(std::get<Accusation>(open_signed_message(envelope(2, reason))->claim).reason, AccusationReason::silent);
 }
 
 TEST(Digest, TheReleaseFollowsContextAndTicket) {
@@ -288,7 +288,7 @@ TEST(Digest, TheReleaseFollowsContextAndTicket) {
     const base::Bytes body = body_of(sign(key_of(1), digest));
     EXPECT_EQ(base::Bytes(body.begin() + static_cast<std::ptrdiff_t>(before.size()), body.end()),
               hex("00 00 01 00 02 ac02"));
-    EXPECT_EQ(open_statement(envelope(1, body))->claim, Claim(digest));
+    EXPECT_EQ(open_signed_message(envelope(1, body))->claim, Claim(digest));
 }
 
 // Invariant 3: nothing unsigned or mis-signed opens.
@@ -298,111 +298,112 @@ TEST(Digest, UpkeepAndObserversFollowTheRelease) {
     const base::Bytes old = body_of(sign(key_of(1), digest));
     digest.upkeep = Upkeep::by_links;
     digest.is_observed = true;
-    const Statement statement = sign(key_of(1), digest);
-    base::Bytes body = body_of(statement);
+    const SignedMessage signed_message = sign(key_of(1), digest);
+    base::Bytes body = body_of(signed_message);
     EXPECT_EQ(base::Bytes(body.begin() + static_cast<std::ptrdiff_t>(old.size()), body.end()), hex("000000010101"));
-    EXPECT_EQ(open_statement(statement.envelope).value(), statement);
+    EXPECT_EQ(open_signed_message(signed_message.envelope).value(), signed_message);
     body[body.size() - 2] = 9;  // Of a later release.
-    EXPECT_EQ(std::get<Digest>(open_statement(envelope(1, body)).value().claim).upkeep, Upkeep::by_links);
+    EXPECT_EQ(std::get<Digest>(open_signed_message(envelope(1, body)).value().claim).upkeep, Upkeep::by_links);
 }
 
-TEST(Statement, AnyChangedBitIsRefused) {
-    const Statement statement = sign(key_of(1), accusation());
-    for (std::size_t bit = 0; bit < statement.envelope.size() * 8; ++bit) {
-        base::Bytes changed = statement.envelope;
+TEST(SignedMessage, AnyChangedBitIsRefused) {
+    const SignedMessage signed_message = sign(key_of(1), accusation());
+    for (std::size_t bit = 0; bit < signed_message.envelope.size() * 8; ++bit) {
+        base::Bytes changed = signed_message.envelope;
         changed[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
-        EXPECT_FALSE(open_statement(changed)) << bit;
+        EXPECT_FALSE(open_signed_message(changed)) << bit;
     }
 }
 
-TEST(Statement, AnotherSignerOrKindOrDomainIsRefused) {
+TEST(SignedMessage, AnotherSignerOrKindOrDomainIsRefused) {
     const base::Bytes body = body_of(sign(key_of(1), typical()));
     base::Bytes other_signer = envelope(1, body, key_of(2));
     const auto id = key_of(1).id();
     std::copy(id.bytes.begin(), id.bytes.end(), other_signer.begin() + 1);
-    EXPECT_EQ(fault_of(other_signer), StatementFault::bad_signature);
+    EXPECT_EQ(fault_of(other_signer), SignedMessageFault::bad_signature);
 
     Writer bare;
     bare.u8(1);
     bare.raw(id.view());
     bare.bytes(body);
     bare.raw(key_of(1).sign(body));
-    EXPECT_EQ(fault_of(bare.take()), StatementFault::bad_signature) << "a signature for another purpose";
+    EXPECT_EQ(fault_of(bare.take()), SignedMessageFault::bad_signature) << "a signature for another purpose";
 }
 
-TEST(Statement, EveryCutAndEveryExtraByteIsMalformed) {
+TEST(SignedMessage, EveryCutAndEveryExtraByteIsMalformed) {
     base::Bytes bytes = sign(key_of(1), typical()).envelope;
     for (std::size_t size = 0; size < bytes.size(); ++size)
         EXPECT_EQ(fault_of(base::Bytes(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(size))),
-                  StatementFault::malformed);
+                  SignedMessageFault::malformed);
     bytes.push_back(0);
-    EXPECT_EQ(fault_of(bytes), StatementFault::malformed);
+    EXPECT_EQ(fault_of(bytes), SignedMessageFault::malformed);
 }
 
 // Invariant 4: nobody can make a second message of a signed one.
-TEST(Statement, AnEnvelopeHasOneForm) {
+TEST(SignedMessage, AnEnvelopeHasOneForm) {
     base::Bytes bytes = sign(key_of(1), accusation()).envelope;
     ASSERT_LT(bytes[33], 0x80) << "the body's length";
     bytes[33] |= 0x80U;
     bytes.insert(bytes.begin() + 34, 0x00);
-    const auto opened = open_statement(bytes);
+    const auto opened = open_signed_message(bytes);
     ASSERT_FALSE(opened);
-    EXPECT_EQ(opened.error().message, "statement: body: length is not in its shortest form");
+    EXPECT_EQ(opened.error().message, "signed message: body: length is not in its shortest form");
 }
 
-TEST(Statement, EveryCutOfABodyIsMalformed) {
+TEST(SignedMessage, EveryCutOfABodyIsMalformed) {
     for (const auto& [kind, claim] : {std::pair<std::uint8_t, Claim>{1, typical()}, {2, accusation()}}) {
         const base::Bytes body = body_of(sign(key_of(1), claim));
         for (std::size_t size = 0; size < body.size(); ++size) {
             const base::Bytes cut(body.begin(), body.begin() + static_cast<std::ptrdiff_t>(size));
-            EXPECT_EQ(fault_of(envelope(kind, cut)), StatementFault::malformed) << size;
+            EXPECT_EQ(fault_of(envelope(kind, cut)), SignedMessageFault::malformed) << size;
         }
     }
 }
 
-TEST(Statement, FaultsAreToldApart) {
+TEST(SignedMessage, FaultsAreToldApart) {
     const base::Bytes body = body_of(sign(key_of(1), typical()));
-    EXPECT_EQ(fault_of(base::Bytes(kStatementMax + 1)), StatementFault::oversized);
-    EXPECT_EQ(fault_of(envelope(0, body)), StatementFault::unknown_kind);
-    EXPECT_EQ(fault_of(envelope(3, body)), StatementFault::unknown_kind);
+    EXPECT_EQ(fault_of(base::Bytes(kSignedMessageMax + 1)), SignedMessageFault::oversized);
+    EXPECT_EQ(fault_of(envelope(0, body)), SignedMessageFault::unknown_kind);
+    EXPECT_EQ(fault_of(envelope(3, body)), SignedMessageFault::unknown_kind);
     base::Bytes next_version = body;
     next_version[0] = 2;
-    EXPECT_EQ(fault_of(envelope(1, next_version)), StatementFault::unknown_version);
-    EXPECT_EQ(fault_of(envelope(1, hex("02"))), StatementFault::unknown_version) << "whatever its form";
-    EXPECT_EQ(fault_of(envelope(1, changed_body("05 6d65736831", "05 4d65736831"))), StatementFault::bad_name);
-    EXPECT_EQ(fault_of(envelope(1, changed_body("05 6d65736831", "00"))), StatementFault::bad_name);
-    EXPECT_EQ(fault_of(envelope(1, changed_body("06 62726f6b6572", "06 2d726f6b6572"))), StatementFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(1, next_version)), SignedMessageFault::unknown_version);
+    EXPECT_EQ(fault_of(envelope(1, hex("02"))), SignedMessageFault::unknown_version) << "whatever its form";
+    EXPECT_EQ(fault_of(envelope(1, changed_body("05 6d65736831", "05 4d65736831"))), SignedMessageFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(1, changed_body("05 6d65736831", "00"))), SignedMessageFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(1, changed_body("06 62726f6b6572", "06 2d726f6b6572"))), SignedMessageFault::bad_name);
 }
 
-TEST(Statement, ListsOverTheirLimitsAreMalformed) {
-    const auto neighbours = open_statement(envelope(1, changed_body(concat({"01", kId2a}), concat({"11", kId2a}))));
+TEST(SignedMessage, ListsOverTheirLimitsAreMalformed) {
+    const auto neighbours =
+        open_signed_message(envelope(1, changed_body(concat({"01", kId2a}), concat({"11", kId2a}))));
     ASSERT_FALSE(neighbours);
     EXPECT_EQ(neighbours.error().message, "digest: neighbours: 17 items where 16 are allowed");
-    const auto addrs = open_statement(envelope(1, changed_body("01 01 00 0a000001 50", "09 01 00 0a000001 50")));
+    const auto addrs = open_signed_message(envelope(1, changed_body("01 01 00 0a000001 50", "09 01 00 0a000001 50")));
     ASSERT_FALSE(addrs);
     EXPECT_EQ(addrs.error().message, "digest: addresses: 9 items where 8 are allowed");
 }
 
-TEST(Statement, EveryFaultHasAName) {
-    EXPECT_EQ(name(StatementFault::bad_signature), "bad_signature");
-    for (std::size_t i = 0; i < kStatementFaults; ++i)
-        EXPECT_NE(name(static_cast<StatementFault>(i)), "unknown");
-    EXPECT_EQ(name(static_cast<StatementFault>(kStatementFaults)), "unknown");
+TEST(SignedMessage, EveryFaultHasAName) {
+    EXPECT_EQ(name(SignedMessageFault::bad_signature), "bad_signature");
+    for (std::size_t i = 0; i < kSignedMessageFaults; ++i)
+        EXPECT_NE(name(static_cast<SignedMessageFault>(i)), "unknown");
+    EXPECT_EQ(name(static_cast<SignedMessageFault>(kSignedMessageFaults)), "unknown");
 }
 
-TEST(StatementDeathTest, SigningABadNameIsOurOwnBug) {
+TEST(SignedMessageDeathTest, SigningABadNameIsOurOwnBug) {
     Digest digest = typical();
     digest.mesh = "Mesh";
     EXPECT_DEATH(sign(key_of(1), digest), "valid names only");
 }
 
-TEST(Statement, RoundTrips) {
+TEST(SignedMessage, RoundTrips) {
     EXPECT_TRUE(rc::check([](std::uint64_t seed) {
         base::Rng rng(seed);
-        const Statement statement = sign(key_of(3), testing::any_claim(rng));
-        const auto opened = open_statement(statement.envelope);
+        const SignedMessage signed_message = sign(key_of(3), testing::any_claim(rng));
+        const auto opened = open_signed_message(signed_message.envelope);
         RC_ASSERT(opened.has_value());
-        RC_ASSERT(*opened == statement);
+        RC_ASSERT(*opened == signed_message);
     }));
 }
 

@@ -66,7 +66,7 @@ private:
         return in.ok();
     }
 
-    // Rule 3. `in` stays behind the first pointer; it only keeps the error.
+    // `in` stays behind the first pointer; it only keeps the error.
     void follow(Reader& in, std::string_view field, std::size_t before, std::size_t at, std::size_t& size,
                 DnsName& name) const {
         for (std::size_t pointers = 1; in.ok(); ++pointers) {

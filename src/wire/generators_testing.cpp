@@ -129,7 +129,7 @@ SyncTurn any_turn(base::Rng& rng) {
     SyncTurn turn;
     turn.ranges = any_ranges(rng);
     turn.wanted = any_list<base::EndpointId>(rng, 20, any_id<base::EndpointId>);
-    turn.statements = any_list<base::Bytes>(rng, 8, [](base::Rng& r) { return any_bytes(r, 500); });
+    turn.signed_messages = any_list<base::Bytes>(rng, 8, [](base::Rng& r) { return any_bytes(r, 500); });
     turn.tombstones = any_list<KnownEntry>(rng, 8, [](base::Rng& r) {
         return KnownEntry{any_id<base::EndpointId>(r), Sequence{any_integer<std::uint64_t>(r)}};
     });

@@ -152,9 +152,9 @@ void write(Writer& out, const SyncTurn& turn) {
     out.varint(turn.wanted.size());
     for (const auto& id : turn.wanted)
         out.raw(id.view());
-    out.varint(turn.statements.size());
-    for (const auto& statement : turn.statements)
-        out.bytes(statement);
+    out.varint(turn.signed_messages.size());
+    for (const auto& signed_message : turn.signed_messages)
+        out.bytes(signed_message);
     write(out, turn.tombstones);
     write_context(out, turn.context);
 }
@@ -297,10 +297,10 @@ SyncTurn read_sync(Reader& in) {
     const std::size_t wanted = in.count("wanted", kSyncItemsMax);
     for (std::size_t i = 0; i < wanted && in.ok(); ++i)
         turn.wanted.push_back(in.id<base::EndpointId>("wanted id"));
-    const std::size_t statements = in.count("statements", kSyncStatementsMax);
-    for (std::size_t i = 0; i < statements && in.ok(); ++i) {
-        const base::ByteView bytes = in.bytes("statement", kStatementMax);
-        turn.statements.emplace_back(bytes.begin(), bytes.end());
+    const std::size_t signed_messages = in.count("signed messages", kSyncSignedMessagesMax);
+    for (std::size_t i = 0; i < signed_messages && in.ok(); ++i) {
+        const base::ByteView bytes = in.bytes("signed message", kSignedMessageMax);
+        turn.signed_messages.emplace_back(bytes.begin(), bytes.end());
     }
     const std::size_t tombstones = in.count("tombstones", kSyncItemsMax);
     for (std::size_t i = 0; i < tombstones && in.ok(); ++i)
@@ -333,15 +333,15 @@ MeshFrame read_frame(Tag tag, Reader& in) {
 
 std::size_t payload_size(const SyncTurn& turn) {
     std::size_t size = varint_size(turn.ranges.size()) + varint_size(turn.wanted.size()) +
-                       varint_size(turn.statements.size()) + turn.wanted.size() * base::kIdBytes;
+                       varint_size(turn.signed_messages.size()) + turn.wanted.size() * base::kIdBytes;
     for (const auto& range : turn.ranges) {
         size += base::kIdBytes + 1;
         if (std::holds_alternative<Fingerprint>(range.content)) size += std::tuple_size_v<decltype(Fingerprint::bytes)>;
         if (const auto* entries = std::get_if<std::vector<KnownEntry>>(&range.content)) size += size_of(*entries);
     }
     size += size_of(turn.tombstones);
-    for (const auto& statement : turn.statements)
-        size += varint_size(statement.size()) + statement.size();
+    for (const auto& signed_message : turn.signed_messages)
+        size += varint_size(signed_message.size()) + signed_message.size();
     return size + (carried(turn.context).is_valid() ? kContextBytes : 0);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The frames of ALPN grapevine/mesh/1: hello, ping and pong, echo, directory exchange, questions of names, list of
+// The frames of ALPN grapevine/mesh/1: hello, ping and pong, echo, directory exchange, queries of names, list of
 // revocations, observed address, hole punching, where others see a node.
 //
 // Every exchange is one bidirectional stream opened by the asker. A frame is tag u8, length (postcard varint), payload
@@ -9,11 +9,12 @@
 //
 // Payloads: Hello: version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release ·
 // Refused: code u8, text · Ping: nonce u64, context · Pong: nonce u64, context, times · Echo: bytes · SyncTurn: list of
-// ranges, list of wanted ids, list of statements, list of tombstones (id, sequence), context · Resolve and Resolved:
-// resolve.hpp · Revocations: bytes · ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port · PunchMe
-// and Introduce: id, list of such addresses, in a PunchMe the ports u8 if they are told · Locate: id · Located: `00`,
-// or `01` and such an address; port u16. A range is its `from` and its content: `00`, or `01` and 16 bytes, or `02` and
-// a list of {id, sequence u64}. Ranges ascend strictly by `from`; so do the entries of a range, within its bounds.
+// ranges, list of wanted ids, list of signed messages, list of tombstones (id, sequence), context · Resolve and
+// Resolved: resolve.hpp · Revocations: bytes · ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port
+// · PunchMe and Introduce: id, list of such addresses, in a PunchMe the ports u8 if they are told · Locate: id ·
+// Located: `00`, or `01` and such an address; port u16. A range is its `from` and its content: `00`, or `01` and 16
+// bytes, or `02` and a list of {id, sequence u64}. Ranges ascend strictly by `from`; so do the entries of a range,
+// within its bounds.
 //
 // Context and times (wire/trace_codec.hpp) are there only in a trace: the context of the span that sends the
 // frame, in a SyncTurn only in an exchange's first; the times in an answer to a frame that had a context.
@@ -47,9 +48,9 @@ inline constexpr std::size_t kMeshRevocationsMax = kRevocationListMax + 64;  // 
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
-inline constexpr std::size_t kSyncRangesMax = 256;     // Ranges of one frame.
-inline constexpr std::size_t kSyncItemsMax = 512;      // (id, sequence) pairs of one frame, over all ranges.
-inline constexpr std::size_t kSyncStatementsMax = 64;  // Statements of one frame.
+inline constexpr std::size_t kSyncRangesMax = 256;         // Ranges of one frame.
+inline constexpr std::size_t kSyncItemsMax = 512;          // (id, sequence) pairs of one frame, over all ranges.
+inline constexpr std::size_t kSyncSignedMessagesMax = 64;  // Signed messages of one frame.
 
 struct Hello {                 // Tag 0x01.
     std::uint8_t version = 1;  // Of how sessions are begun. Who greets with a higher one speaks this one, too.
@@ -103,13 +104,13 @@ struct SyncRange {
         content;  // Nothing to say, a summary, or all entries.
     friend bool operator==(const SyncRange&, const SyncRange&) = default;
 };
-// One turn of the exchange: what remains open, what the peer lacks (statements), what the peer should send (wanted).
-// A turn with no ranges and no wanted ends the exchange.
+// One turn of the exchange: what remains open, what the peer lacks (signed messages), what the peer should send
+// (wanted). A turn with no ranges and no wanted ends the exchange.
 struct SyncTurn {  // Tag 0x20.
     std::vector<SyncRange> ranges;
-    std::vector<base::EndpointId> wanted;  // At most kSyncItemsMax.
-    std::vector<base::Bytes> statements;   // Envelopes, at most kSyncStatementsMax.
-    std::vector<KnownEntry> tombstones{};  // Of wanted members that the sender has removed. At most kSyncItemsMax.
+    std::vector<base::EndpointId> wanted;      // At most kSyncItemsMax.
+    std::vector<base::Bytes> signed_messages;  // Envelopes, at most kSyncSignedMessagesMax.
+    std::vector<KnownEntry> tombstones{};      // Of wanted members that the sender has removed. At most kSyncItemsMax.
     base::TraceContext context{};
     friend bool operator==(const SyncTurn&, const SyncTurn&) = default;
 };
@@ -140,7 +141,7 @@ struct PunchMe {  // Tag 0x14.
     base::EndpointId who;
     std::vector<base::SocketAddr> addresses;  // At most kPunchAddrsMax.
     OuterPorts ports = OuterPorts::untold;
-    // A port that `who` has just opened for the receiver, as its router will show it (paths/port_guessing.hpp, rule 7).
+    // A port that `who` has just opened for the receiver, as its router will show it.
     std::optional<base::SocketAddr> fresh{};
     friend bool operator==(const PunchMe&, const PunchMe&) = default;
 };

@@ -34,7 +34,7 @@ SyncTurn typical_turn() {
         {id_of<EndpointId>(kId2a), std::vector<KnownEntry>{{id_of<EndpointId>(kId2a), Sequence{300}}}});
     turn.ranges.push_back({filled<EndpointId>(0xff), std::monostate{}});
     turn.wanted = {id_of<EndpointId>(kId1)};
-    turn.statements = {hex("aabbcc")};
+    turn.signed_messages = {hex("aabbcc")};
     return turn;
 }
 
@@ -292,8 +292,8 @@ TEST(Mesh, ErrorsNameTheThingAndTheRule) {
 TEST(Mesh, ListsStopAtTheirLimits) {
     EXPECT_EQ(error_of("20 02 8102"), "sync turn: ranges: 257 items where 256 are allowed");
     EXPECT_EQ(error_of("20 03 00 8104"), "sync turn: wanted: 513 items where 512 are allowed");
-    EXPECT_EQ(error_of("20 03 00 00 41"), "sync turn: statements: 65 items where 64 are allowed");
-    EXPECT_EQ(error_of("20 05 00 00 01 8110"), "sync turn: statement: 2049 bytes where 2048 are allowed");
+    EXPECT_EQ(error_of("20 03 00 00 41"), "sync turn: signed messages: 65 items where 64 are allowed");
+    EXPECT_EQ(error_of("20 05 00 00 01 8110"), "sync turn: signed message: 2049 bytes where 2048 are allowed");
 }
 
 std::vector<KnownEntry> entries_of(std::size_t count, std::uint8_t first_byte) {

@@ -87,9 +87,9 @@ base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKe
     probe.kind = static_cast<ProbeKind>(content[0] & 1U);
     for (std::size_t i = 1 + sizeof(ProbeTag::bytes); i < kHeadBytes; ++i)
         probe.nonce = probe.nonce << 8U | content[i];
-    if (probe.kind == ProbeKind::question) {
+    if (probe.kind == ProbeKind::challenge) {
         // An answer must not be longer than what it answers.
-        if (datagram.size() < kProbeBytesMin) return base::invalid("path probe: a question that is too short");
+        if (datagram.size() < kProbeBytesMin) return base::invalid("path probe: a challenge that is too short");
         return probe;
     }
     const base::ByteView rest = content.subspan(kHeadBytes);

@@ -1,16 +1,16 @@
 #pragma once
 
-// Small datagrams by which two nodes prove and measure the ways between them, from the same sockets as their QUIC
+// Small datagrams by which two nodes prove and measure the paths between them, from the same sockets as their QUIC
 // connection. QUIC's fixed bit is 0 in them (RFC 9000 section 17.2), so an endpoint that does not know them drops them.
 //
-//   0x30 | kind · tag (8 bytes) · nonce (8 bytes, big-endian) · an answer: where its question came from, as postcard
+//   0x30 | kind · tag (8 bytes) · nonce (8 bytes, big-endian) · an answer: where its challenge came from, as postcard
 //   writes an address (addr_codec.hpp), or `02` for "through a relay" · zeros · MAC (16 bytes)
 //
 // Keys come from the TLS exporter of a connection between the two (RFC 8446 section 7.5), one for each direction: a
 // probe that is sent back to its author is no probe of the peer. The tag says which key it is. The MAC is the keyed
 // hash of BLAKE3 over all that is before it, cut to 16 bytes.
 //
-// Questions are at least as long as any answer, so that nobody gets more bytes than were sent to us.
+// Challenges are at least as long as any answer, so that nobody gets more bytes than were sent to us.
 
 #include <array>
 #include <compare>
@@ -25,7 +25,7 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kProbeBytesMin = 56;    // Of a question. An answer has at most 53.
+inline constexpr std::size_t kProbeBytesMin = 56;    // Of a challenge. An answer has at most 53.
 inline constexpr std::size_t kProbeBytesMax = 1452;  // As the largest packet of QUIC.
 inline constexpr std::size_t kPathSecretBytes = 32;
 
@@ -47,15 +47,15 @@ struct ProbeKeys {
 enum class ProbeSide : std::uint8_t { dialled, accepted };  // What this node did with the connection.
 ProbeKeys probe_keys(const PathSecret& secret, ProbeSide side);
 
-enum class ProbeKind : std::uint8_t { question = 0, answer = 1 };
+enum class ProbeKind : std::uint8_t { challenge = 0, answer = 1 };
 struct PathProbe {
-    ProbeKind kind = ProbeKind::question;
+    ProbeKind kind = ProbeKind::challenge;
     std::uint64_t nonce = 0;
     std::optional<base::SocketAddr> seen_at{};  // Answers only; absent: through a relay.
     friend bool operator==(const PathProbe&, const PathProbe&) = default;
 };
 
-// `size`: to which a question is filled up, between the two limits above.
+// `size`: to which a challenge is filled up, between the two limits above.
 base::Bytes encode(const PathProbe& probe, const ProbeKey& key, std::size_t size = kProbeBytesMin);
 
 // Whether a datagram may be a probe. QUIC version 1 never begins like this.

@@ -23,19 +23,19 @@ TEST(PathProbe, WhatOneSideSendsTheOtherReads) {
     const ProbeKeys acceptor = probe_keys(secret_of(1), ProbeSide::accepted);
     EXPECT_EQ(dialler.ours, acceptor.theirs);
     EXPECT_EQ(dialler.theirs, acceptor.ours);
-    const base::Bytes datagram = encode(PathProbe{ProbeKind::question, 300, {}}, dialler.ours);
+    const base::Bytes datagram = encode(PathProbe{ProbeKind::challenge, 300, {}}, dialler.ours);
     EXPECT_EQ(datagram.size(), kProbeBytesMin);
     ASSERT_TRUE(is_path_probe(datagram));
     EXPECT_EQ(datagram[0] & 0x40U, 0U) << "QUIC's fixed bit";
     EXPECT_EQ(tag_of(datagram), acceptor.theirs.tag);
-    EXPECT_EQ(decode_path_probe(datagram, acceptor.theirs), (PathProbe{ProbeKind::question, 300, {}}));
+    EXPECT_EQ(decode_path_probe(datagram, acceptor.theirs), (PathProbe{ProbeKind::challenge, 300, {}}));
     EXPECT_FALSE(decode_path_probe(datagram, dialler.theirs)) << "sent back to its author";
     EXPECT_FALSE(decode_path_probe(datagram, probe_keys(secret_of(2), ProbeSide::accepted).theirs));
 }
 
 TEST(PathProbe, HasTheseBytes) {
     const ProbeKey key = probe_keys(secret_of(1), ProbeSide::dialled).ours;
-    EXPECT_EQ(encode(PathProbe{ProbeKind::question, 0x0102030405060708, {}}, key),
+    EXPECT_EQ(encode(PathProbe{ProbeKind::challenge, 0x0102030405060708, {}}, key),
               hex("30 aa2da3f8cfe859c6 0102030405060708 "
                   "0000000000000000000000000000000000000000000000bf29cb4f9cf98c89952ad82af6338109"));
     EXPECT_EQ(encode(PathProbe{ProbeKind::answer, 0x0102030405060708, kSeen}, key),
@@ -59,7 +59,7 @@ TEST(PathProbe, IsReadAsItWasWritten) {
     });
 }
 
-TEST(PathProbe, AQuestionThatIsShorterThanAnAnswerIsRefused) {
+TEST(PathProbe, AChallengeThatIsShorterThanAnAnswerIsRefused) {
     const ProbeKey key = probe_keys(secret_of(1), ProbeSide::dialled).ours;
     // As somebody would write it who has the key and wants more bytes out of us than he sends.
     base::Bytes datagram = encode(PathProbe{ProbeKind::answer, 7, {}}, key);
@@ -69,7 +69,7 @@ TEST(PathProbe, AQuestionThatIsShorterThanAnAnswerIsRefused) {
     datagram.insert(datagram.end(), mac.begin(), mac.begin() + 16);
     const auto probe = decode_path_probe(datagram, key);
     ASSERT_FALSE(probe);
-    EXPECT_EQ(probe.error().message, "path probe: a question that is too short");
+    EXPECT_EQ(probe.error().message, "path probe: a challenge that is too short");
 }
 
 TEST(PathProbe, AnEmptyOneIsNobodys) {

@@ -16,11 +16,11 @@ void read_accused(Reader& body, HeaderPeek& header) {
 }  // namespace
 
 std::optional<HeaderPeek> peek_header(base::ByteView envelope) {
-    Reader in("statement", envelope);
+    Reader in("signed message", envelope);
     HeaderPeek result;
     const std::uint8_t kind = in.u8("kind");
     result.signer = in.id<base::EndpointId>("signer");
-    Reader body("statement", in.bytes("body", kStatementMax));
+    Reader body("signed message", in.bytes("body", kSignedMessageMax));
     if (!in.ok() || (kind != kDigestKind && kind != kAccusationKind)) return std::nullopt;
     if (body.u8("version") != kDigestVersion) return std::nullopt;
     const auto mesh = parse_name("mesh", base::as_text(body.bytes("mesh", kNameMax)));

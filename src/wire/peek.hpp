@@ -21,7 +21,7 @@ struct HeaderPeek {
     std::uint64_t started_unix_ms = 0;  // Of a digest.
 };
 
-// Nothing when the bytes have not the form of wire/digest.hpp, version 1; open_statement then says what is wrong.
+// Nothing when the bytes have not the form of wire/digest.hpp, version 1; open_signed_message then says what is wrong.
 std::optional<HeaderPeek> peek_header(base::ByteView envelope);
 
 }  // namespace grapevine::wire

@@ -36,8 +36,9 @@ void write(Writer& out, const Notice& notice) {
     write_context(out, notice.context);
 }
 
-tl::unexpected<StatementError> refuse(StatementFault fault, std::string_view message) {
-    return tl::unexpected<StatementError>(StatementError{fault, std::string(kWhat).append(": ").append(message)});
+tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string_view message) {
+    return tl::unexpected<SignedMessageError>(
+        SignedMessageError{fault, std::string(kWhat).append(": ").append(message)});
 }
 
 // What is wrong besides the form; the Reader holds the form's error.
@@ -70,15 +71,15 @@ Fields read_fields(Reader& in) {
     return fields;
 }
 
-tl::expected<Notice, StatementError> read_body(base::ByteView body) {
+tl::expected<Notice, SignedMessageError> read_body(base::ByteView body) {
     Reader in(kWhat, body);
     const std::uint8_t version = in.u8("version");
     if (in.ok() && version != kNoticeVersion)
-        return refuse(StatementFault::unknown_version,
+        return refuse(SignedMessageFault::unknown_version,
                       "version " + std::to_string(version) + " where " + std::to_string(kNoticeVersion) + " is known");
     Fields fields = read_fields(in);
-    if (fields.bad_name) return refuse(StatementFault::bad_name, fields.bad_name->message);
-    if (!in.ok()) return tl::unexpected<StatementError>({StatementFault::malformed, in.error().message});
+    if (fields.bad_name) return refuse(SignedMessageFault::bad_name, fields.bad_name->message);
+    if (!in.ok()) return tl::unexpected<SignedMessageError>({SignedMessageFault::malformed, in.error().message});
     return std::move(fields.value);
 }
 
@@ -95,14 +96,14 @@ SignedNotice sign(const base::SecretKey& key, Notice notice) {
     return {key.id(), std::move(notice), sign_envelope(key, kDomain, kNoticeKind, body.take())};
 }
 
-tl::expected<SignedNotice, StatementError> read_notice(base::ByteView bytes) {
+tl::expected<SignedNotice, SignedMessageError> read_notice(base::ByteView bytes) {
     if (bytes.size() > kNoticeMax)
-        return refuse(StatementFault::oversized,
+        return refuse(SignedMessageFault::oversized,
                       std::to_string(bytes.size()) + " bytes where " + std::to_string(kNoticeMax) + " are allowed");
     const auto envelope = read_envelope(kWhat, bytes, kNoticeMax);
-    if (!envelope) return tl::unexpected<StatementError>({StatementFault::malformed, envelope.error().message});
+    if (!envelope) return tl::unexpected<SignedMessageError>({SignedMessageFault::malformed, envelope.error().message});
     if (envelope->kind != kNoticeKind)
-        return refuse(StatementFault::unknown_kind, "unknown kind " + std::to_string(envelope->kind));
+        return refuse(SignedMessageFault::unknown_kind, "unknown kind " + std::to_string(envelope->kind));
     auto body = read_body(envelope->body);
     if (!body) return tl::unexpected(std::move(body.error()));
     return SignedNotice{envelope->signer, *std::move(body), base::Bytes(bytes.begin(), bytes.end())};
@@ -113,23 +114,23 @@ bool signature_holds(const SignedNotice& notice, base::VerificationMemo* memo) {
     return envelope && envelope->signer == notice.author && signature_holds(kDomain, *envelope, notice.envelope, memo);
 }
 
-base::Bytes encode(const ChunkQuestion& question) {
+base::Bytes encode(const ChunkQuery& query) {
     Writer out;
-    out.raw(question.hash);
-    out.varint(question.offset);
-    out.varint(question.size);
+    out.raw(query.hash);
+    out.varint(query.offset);
+    out.varint(query.size);
     return out.take();
 }
 
-base::Result<ChunkQuestion> decode_chunk_question(base::ByteView payload) {
-    Reader in("question for a chunk", payload);
-    ChunkQuestion question;
-    question.hash = in.array<kHashBytes>("hash");
-    question.offset = in.u32("offset");
-    question.size = in.u32("size");
-    if (question.offset >= kPublicationMax) in.fail("offset", "must be under " + std::to_string(kPublicationMax));
-    if (question.size == 0 || question.size > kChunkMax) in.fail("size", "must be 1 to " + std::to_string(kChunkMax));
-    return in.finish(question);
+base::Result<ChunkQuery> decode_chunk_query(base::ByteView payload) {
+    Reader in("query for a chunk", payload);
+    ChunkQuery query;
+    query.hash = in.array<kHashBytes>("hash");
+    query.offset = in.u32("offset");
+    query.size = in.u32("size");
+    if (query.offset >= kPublicationMax) in.fail("offset", "must be under " + std::to_string(kPublicationMax));
+    if (query.size == 0 || query.size > kChunkMax) in.fail("size", "must be 1 to " + std::to_string(kChunkMax));
+    return in.finish(query);
 }
 
 std::string chunk_target(const base::EndpointId& peer) {

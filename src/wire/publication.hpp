@@ -1,12 +1,13 @@
 #pragma once
 
 // Content for a whole mesh: the notice by which its author announces it, signed, said on the mesh's topic, and the
-// question for a piece of it (delivery/publications.hpp says what is done with both).
+// query for a piece of it (delivery/publications.hpp says what is done with both).
 //
 // A notice has the envelope of envelope.hpp, with a domain and a kind of its own, so that it is never taken for
-// another statement of the topic (digest.hpp, admission.hpp). Its body, in postcard: version u8 · mesh · type · number
-// u64 · hash (32 bytes) · size u32 · ticket (bytes) · context. The type is the author's, and the ticket its admission
-// to a closed mesh, empty in an open one: so whoever hears the notice can judge it without having met the author.
+// another signed message of the topic (digest.hpp, admission.hpp). Its body, in postcard: version u8 · mesh · type ·
+// number u64 · hash (32 bytes) · size u32 · ticket (bytes) · context. The type is the author's, and the ticket its
+// admission to a closed mesh, empty in an open one: so whoever hears the notice can judge it without having met the
+// author.
 //
 // A piece is asked for by a request (delivery.hpp) to chunk_target() of whoever may have the content. Payload: hash (32
 // bytes) · offset u32 · size u32. The reply is the bytes from there on, at most `size`; none says that the content is
@@ -60,18 +61,18 @@ struct SignedNotice {
 // Names, size and ticket must be valid (our own bug otherwise).
 SignedNotice sign(const base::SecretKey& key, Notice notice);
 // Size, form, version and names, which are cheap. Nothing here is to be believed before signature_holds().
-tl::expected<SignedNotice, StatementError> read_notice(base::ByteView envelope);
+tl::expected<SignedNotice, SignedMessageError> read_notice(base::ByteView envelope);
 // Whether its author signed it. A signature that `memo` knows is not verified again; one that holds is added.
 [[nodiscard]] bool signature_holds(const SignedNotice& notice, base::VerificationMemo* memo = nullptr);
 
-struct ChunkQuestion {
+struct ChunkQuery {
     base::Blake3Hash hash{};
     std::uint32_t offset = 0;  // Less than kPublicationMax.
     std::uint32_t size = 1;    // 1 to kChunkMax.
-    friend bool operator==(const ChunkQuestion&, const ChunkQuestion&) = default;
+    friend bool operator==(const ChunkQuery&, const ChunkQuery&) = default;
 };
-base::Bytes encode(const ChunkQuestion& question);
-base::Result<ChunkQuestion> decode_chunk_question(base::ByteView payload);
+base::Bytes encode(const ChunkQuery& query);
+base::Result<ChunkQuery> decode_chunk_query(base::ByteView payload);
 
 // "<64 hex>#publication"
 std::string chunk_target(const base::EndpointId& peer);

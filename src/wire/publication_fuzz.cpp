@@ -1,6 +1,6 @@
 // Notices: arbitrary bytes as an envelope, and the same bytes as the body of a well-signed one, so that the fuzzer
 // gets past the signature. What is read signs again to the same notice and fits its limit. The same bytes as a
-// question for a chunk, and as a name.
+// query for a chunk, and as a name.
 
 #include <cstddef>
 #include <cstdint>
@@ -31,12 +31,12 @@ void check_envelope(base::ByteView bytes) {
     require(reread && reread->notice == read->notice && wire::signature_holds(*reread));
 }
 
-void check_question(base::ByteView bytes) {
-    const auto question = wire::decode_chunk_question(bytes);
-    if (!question) return require(!question.error().message.empty());
-    require(question->size > 0 && question->size <= wire::kChunkMax && question->offset < wire::kPublicationMax);
-    const auto again = wire::decode_chunk_question(wire::encode(*question));
-    require(again && *again == *question);
+void check_query(base::ByteView bytes) {
+    const auto query = wire::decode_chunk_query(bytes);
+    if (!query) return require(!query.error().message.empty());
+    require(query->size > 0 && query->size <= wire::kChunkMax && query->offset < wire::kPublicationMax);
+    const auto again = wire::decode_chunk_query(wire::encode(*query));
+    require(again && *again == *query);
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const base::ByteView input(data, size);
     check_envelope(input);
     check_envelope(wire::sign_envelope(key(), "grapevine publication 1", wire::kNoticeKind, input));
-    check_question(input);
+    check_query(input);
     const std::string_view name = base::as_text(input);
     if (const auto id = wire::parse_chunk_target(name)) require(wire::is_reserved_name(wire::chunk_target(*id)));
     return 0;

@@ -68,10 +68,10 @@ base::Bytes body_of(const SignedNotice& notice) {
     return {body.begin(), body.end()};
 }
 
-StatementFault fault_of(const base::Bytes& bytes) {
+SignedMessageFault fault_of(const base::Bytes& bytes) {
     const auto read = read_notice(bytes);
     EXPECT_FALSE(read);
-    return read ? StatementFault{} : read.error().fault;
+    return read ? SignedMessageFault{} : read.error().fault;
 }
 
 // The body of `typical()` in which `from` is replaced by `to`.
@@ -178,10 +178,10 @@ TEST(Notice, EveryCutAndEveryExtraByteIsMalformed) {
     base::Bytes bytes = sign(key_of(1), typical()).envelope;
     for (std::size_t size = 0; size < bytes.size(); ++size) {
         EXPECT_EQ(fault_of(base::Bytes(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(size))),
-                  StatementFault::malformed);
+                  SignedMessageFault::malformed);
     }
     bytes.push_back(0);
-    EXPECT_EQ(fault_of(bytes), StatementFault::malformed);
+    EXPECT_EQ(fault_of(bytes), SignedMessageFault::malformed);
 }
 
 TEST(Notice, EveryCutOfABodyIsMalformed) {
@@ -189,7 +189,7 @@ TEST(Notice, EveryCutOfABodyIsMalformed) {
         const base::Bytes body = body_of(sign(key_of(1), notice));
         for (std::size_t size = 0; size < body.size(); ++size) {
             const base::Bytes cut(body.begin(), body.begin() + static_cast<std::ptrdiff_t>(size));
-            EXPECT_EQ(fault_of(envelope(cut)), StatementFault::malformed) << size;
+            EXPECT_EQ(fault_of(envelope(cut)), SignedMessageFault::malformed) << size;
         }
     }
 }
@@ -205,11 +205,11 @@ TEST(Notice, FieldsThatCameLaterAreIgnoredAndKept) {
 
 TEST(Notice, FaultsAreToldApart) {
     const base::Bytes body = body_of(sign(key_of(1), typical()));
-    EXPECT_EQ(fault_of(base::Bytes(kNoticeMax + 1)), StatementFault::oversized);
-    EXPECT_EQ(fault_of(envelope(body, kDigestKind)), StatementFault::unknown_kind);
-    EXPECT_EQ(fault_of(envelope(hex("02"))), StatementFault::unknown_version) << "whatever its form";
-    EXPECT_EQ(fault_of(envelope(changed("05 6d65736832", "05 4d65736832"))), StatementFault::bad_name);
-    EXPECT_EQ(fault_of(envelope(changed("06 62726f6b6572", "00"))), StatementFault::bad_name);
+    EXPECT_EQ(fault_of(base::Bytes(kNoticeMax + 1)), SignedMessageFault::oversized);
+    EXPECT_EQ(fault_of(envelope(body, kDigestKind)), SignedMessageFault::unknown_kind);
+    EXPECT_EQ(fault_of(envelope(hex("02"))), SignedMessageFault::unknown_version) << "whatever its form";
+    EXPECT_EQ(fault_of(envelope(changed("05 6d65736832", "05 4d65736832"))), SignedMessageFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(changed("06 62726f6b6572", "00"))), SignedMessageFault::bad_name);
 }
 
 TEST(Notice, ErrorsNameTheThingAndTheRule) {
@@ -240,30 +240,30 @@ TEST(Notice, RoundTrips) {
     }));
 }
 
-TEST(ChunkQuestion, BytesArePinned) {
-    const ChunkQuestion question{hash(), 61440, 300};
+TEST(ChunkQuery, BytesArePinned) {
+    const ChunkQuery query{hash(), 61440, 300};
     const base::Bytes expected = hex(concat({kHash, "80e003", "ac02"}));
-    EXPECT_EQ(base::hex_encode(encode(question)), base::hex_encode(expected));
-    EXPECT_EQ(*decode_chunk_question(expected), question);
+    EXPECT_EQ(base::hex_encode(encode(query)), base::hex_encode(expected));
+    EXPECT_EQ(*decode_chunk_query(expected), query);
 }
 
-TEST(ChunkQuestion, EveryCutIsAnErrorAndMoreIsIgnored) {
-    base::Bytes bytes = encode(ChunkQuestion{hash(), 61440, 300});
+TEST(ChunkQuery, EveryCutIsAnErrorAndMoreIsIgnored) {
+    base::Bytes bytes = encode(ChunkQuery{hash(), 61440, 300});
     for (std::size_t size = 0; size < bytes.size(); ++size)
-        EXPECT_FALSE(decode_chunk_question(base::ByteView(bytes).first(size))) << size;
+        EXPECT_FALSE(decode_chunk_query(base::ByteView(bytes).first(size))) << size;
     bytes.push_back(9);
-    EXPECT_TRUE(decode_chunk_question(bytes));
+    EXPECT_TRUE(decode_chunk_query(bytes));
 }
 
-TEST(ChunkQuestion, WhatIsOutOfBoundsIsNamed) {
+TEST(ChunkQuery, WhatIsOutOfBoundsIsNamed) {
     const auto error = [](std::string_view rest) {
-        const auto read = decode_chunk_question(hex(concat({kHash, rest})));
+        const auto read = decode_chunk_query(hex(concat({kHash, rest})));
         EXPECT_FALSE(read);
         return read ? std::string() : read.error().message;
     };
-    EXPECT_EQ(error("00 00"), "question for a chunk: size: must be 1 to 61440");
-    EXPECT_EQ(error("00 81e003"), "question for a chunk: size: must be 1 to 61440");
-    EXPECT_EQ(error("808040 01"), "question for a chunk: offset: must be under 1048576");
+    EXPECT_EQ(error("00 00"), "query for a chunk: size: must be 1 to 61440");
+    EXPECT_EQ(error("00 81e003"), "query for a chunk: size: must be 1 to 61440");
+    EXPECT_EQ(error("808040 01"), "query for a chunk: offset: must be under 1048576");
 }
 
 TEST(ChunkTarget, IsAReservedNameOfOneNode) {

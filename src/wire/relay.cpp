@@ -224,9 +224,9 @@ RelayPlace relay_place(const RelayUrl& url) {
     place.https = rest.starts_with("https://");
     rest.remove_prefix(std::min(rest.size(), std::string_view(place.https ? "https://" : "http://").size()));
     rest = rest.substr(0, rest.find('#'));
-    const std::size_t question = rest.find('?');
-    if (question != std::string_view::npos) place.query = rest.substr(question + 1);
-    rest = rest.substr(0, question);
+    const std::size_t query = rest.find('?');
+    if (query != std::string_view::npos) place.query = rest.substr(query + 1);
+    rest = rest.substr(0, query);
     const std::size_t slash = std::min(rest.find('/'), rest.size());
     place.path = rest.substr(slash);
     if (!place.path.ends_with('/')) place.path += '/';

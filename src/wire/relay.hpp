@@ -107,7 +107,7 @@ struct RelayPlace {
     std::string host;  // Without brackets.
     std::uint16_t port = 0;
     std::string path;   // Begins and ends with a slash.
-    std::string query;  // Without its question mark.
+    std::string query;  // Without its query mark.
     friend bool operator==(const RelayPlace&, const RelayPlace&) = default;
 };
 RelayPlace relay_place(const RelayUrl& url);

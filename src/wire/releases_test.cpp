@@ -119,14 +119,14 @@ WatchFrame any_watch_frame(base::Rng& rng) {
     }
 }
 
-Format statements() {
+Format signed_messages() {
     return {2,
             [](base::Rng& rng) {
                 const Claim claim = testing::any_claim(rng);
                 return std::pair(claim.index(), sign(key_of(kSigner), claim).envelope);
             },
-            signed_again([](base::ByteView bytes) { return open_statement(bytes); },
-                         [](const Statement& statement) { return statement.claim; }),
+            signed_again([](base::ByteView bytes) { return open_signed_message(bytes); },
+                         [](const SignedMessage& signed_message) { return signed_message.claim; }),
             body_of};
 }
 
@@ -150,7 +150,7 @@ Format notices() {
             body_of};
 }
 
-// What an authority signs has one form for ever (wire/admission.hpp, rule 1).
+// What an authority signs has one form for ever.
 Format tickets() {
     return {1,
             [](base::Rng& rng) {
@@ -177,19 +177,19 @@ Format revocations() {
             }};
 }
 
-Format chunk_questions() {
+Format chunk_queries() {
     return {1,
             [](base::Rng& rng) {
-                ChunkQuestion question;
-                rng.fill(question.hash);
-                question.offset = static_cast<std::uint32_t>(rng.below(kPublicationMax));
-                question.size = 1 + static_cast<std::uint32_t>(rng.below(kChunkMax));
-                return std::pair(std::size_t{0}, encode(question));
+                ChunkQuery query;
+                rng.fill(query.hash);
+                query.offset = static_cast<std::uint32_t>(rng.below(kPublicationMax));
+                query.size = 1 + static_cast<std::uint32_t>(rng.below(kChunkMax));
+                return std::pair(std::size_t{0}, encode(query));
             },
             [](base::ByteView bytes) -> Again {
-                const auto question = decode_chunk_question(bytes);
-                if (!question) return refused(question.error());
-                return encode(*question);
+                const auto query = decode_chunk_query(bytes);
+                if (!query) return refused(query.error());
+                return encode(*query);
             },
             all_of};
 }
@@ -226,12 +226,12 @@ const std::map<std::string, Format>& formats() {
         {"mesh", frames<MeshFrameReader, MeshFrame>(testing::any_mesh_frame)},
         {"delivery", frames<DeliveryFrameReader, DeliveryFrame>(testing::any_delivery_frame)},
         {"watch", frames<WatchFrameReader, WatchFrame>(any_watch_frame)},
-        {"statement", statements()},
+        {"signed_message", signed_messages()},
         {"summary", summaries()},
         {"notice", notices()},
         {"admission-ticket", tickets()},
         {"revocation-list", revocations()},
-        {"chunk-question", chunk_questions()},
+        {"chunk-query", chunk_queries()},
         {"topic-message", topic_messages()},
         {"endpoint-ticket", endpoint_tickets()},
     };

@@ -9,7 +9,7 @@ namespace grapevine::wire {
 
 namespace {
 
-constexpr std::size_t kResolvedMax = 1 + 1 + kResolvedDigestsMax * (kVarint32Max + 2 + kStatementMax) + 2 +
+constexpr std::size_t kResolvedMax = 1 + 1 + kResolvedDigestsMax * (kVarint32Max + 2 + kSignedMessageMax) + 2 +
                                      kResolveTextMax + kContextBytes + 1 + 2 * sizeof(std::uint64_t);
 static_assert(kResolvedMax <= kMeshFrameMax);
 
@@ -26,7 +26,7 @@ std::vector<AgedDigest> read_digests(Reader& in) {
     for (std::size_t i = 0; i < count && in.ok(); ++i) {
         AgedDigest digest;
         digest.age_ms = in.u32("age");
-        const base::ByteView envelope = in.bytes("digest", kStatementMax);
+        const base::ByteView envelope = in.bytes("digest", kSignedMessageMax);
         digest.envelope.assign(envelope.begin(), envelope.end());
         digests.push_back(std::move(digest));
     }

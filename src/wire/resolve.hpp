@@ -1,6 +1,6 @@
 #pragma once
 
-// The question where somebody is, and its answer: payloads of two frames of ALPN grapevine/mesh/1. One stream each;
+// The query where somebody is, and its answer: payloads of two frames of ALPN grapevine/mesh/1. One stream each;
 // the asker sends Resolve and is answered by Resolved, or by Refused (wire/mesh.hpp).
 //
 // Payloads: Resolve: name, hops u8, context · Resolved: code u8, list of (age u32, envelope), text, context, times.
@@ -32,7 +32,7 @@ inline constexpr std::size_t kResolveTextMax = 256;
 
 struct Resolve {
     std::string name;
-    std::uint8_t hops = 0;  // How many more gateways the question may pass, the one that reads this included.
+    std::uint8_t hops = 0;  // How many more gateways the query may pass, the one that reads this included.
     base::TraceContext context{};
     friend bool operator==(const Resolve&, const Resolve&) = default;
 };
@@ -53,7 +53,7 @@ std::string_view name(ResolveCode code);
 
 struct AgedDigest {
     std::uint32_t age_ms = 0;
-    base::Bytes envelope;  // At most kStatementMax.
+    base::Bytes envelope;  // At most kSignedMessageMax.
     friend bool operator==(const AgedDigest&, const AgedDigest&) = default;
 };
 

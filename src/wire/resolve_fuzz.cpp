@@ -1,4 +1,4 @@
-// Questions and answers: what decodes, encodes and decodes to the same frame, within the limit of a frame.
+// Queries and answers: what decodes, encodes and decodes to the same frame, within the limit of a frame.
 
 #include <cstddef>
 #include <cstdint>

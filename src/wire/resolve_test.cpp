@@ -32,23 +32,23 @@ base::Result<Resolved> resolved_of(base::ByteView bytes) {
     return in.finish(std::move(resolved));
 }
 
-Resolve question() {
+Resolve query() {
     return {"mesh2.broker", 2};
 }
 Resolved answer() {
     return {ResolveCode::found, {{300, hex("aabbcc")}, {0, hex("dd")}}, "two"};
 }
 
-constexpr std::string_view kQuestionHex = "0c 6d657368322e62726f6b6572 02";
+constexpr std::string_view kQueryHex = "0c 6d657368322e62726f6b6572 02";
 constexpr std::string_view kAnswerHex = "00 02 ac02 03 aabbcc 00 01 dd 03 74776f";
 
-TEST(Resolve, BytesOfAQuestionArePinned) {
-    EXPECT_EQ(bytes_of(question()), hex(kQuestionHex));
-    EXPECT_EQ(resolve_of(hex(kQuestionHex)), question());
-    Resolve traced = question();
+TEST(Resolve, BytesOfAQueryArePinned) {
+    EXPECT_EQ(bytes_of(query()), hex(kQueryHex));
+    EXPECT_EQ(resolve_of(hex(kQueryHex)), query());
+    Resolve traced = query();
     traced.context = testing::sampled_context();
-    EXPECT_EQ(bytes_of(traced), hex(concat({kQuestionHex, testing::kContextHex})));
-    EXPECT_EQ(resolve_of(hex(concat({kQuestionHex, testing::kContextHex}))), traced);
+    EXPECT_EQ(bytes_of(traced), hex(concat({kQueryHex, testing::kContextHex})));
+    EXPECT_EQ(resolve_of(hex(concat({kQueryHex, testing::kContextHex}))), traced);
 }
 
 TEST(Resolved, BytesOfAnAnswerArePinned) {
@@ -65,16 +65,16 @@ TEST(Resolved, BytesOfAnAnswerArePinned) {
 }
 
 TEST(Resolve, EveryCutIsAnError) {
-    const base::Bytes question_bytes = hex(kQuestionHex);
-    for (std::size_t size = 0; size < question_bytes.size(); ++size)
-        EXPECT_FALSE(resolve_of(base::ByteView(question_bytes).first(size))) << size;
+    const base::Bytes query_bytes = hex(kQueryHex);
+    for (std::size_t size = 0; size < query_bytes.size(); ++size)
+        EXPECT_FALSE(resolve_of(base::ByteView(query_bytes).first(size))) << size;
     const base::Bytes answer_bytes = hex(kAnswerHex);
     for (std::size_t size = 0; size < answer_bytes.size(); ++size)
         EXPECT_FALSE(resolved_of(base::ByteView(answer_bytes).first(size))) << size;
 }
 
 TEST(Resolve, FieldsThatCameLaterAreIgnored) {
-    EXPECT_EQ(resolve_of(hex(concat({kQuestionHex, "77"}))), question());
+    EXPECT_EQ(resolve_of(hex(concat({kQueryHex, "77"}))), query());
     EXPECT_EQ(resolved_of(hex("07 00 00"))->code, ResolveCode::unreachable) << "and so are codes";
     EXPECT_EQ(resolved_of(hex(concat({kAnswerHex, "77"}))), answer());
 }
@@ -92,7 +92,7 @@ TEST(Resolve, ErrorsNameTheThingAndTheRule) {
 
 TEST(Resolved, TheLargestFitsAFrame) {
     Resolved largest;
-    largest.digests.assign(kResolvedDigestsMax, {0xffff'ffff, base::Bytes(kStatementMax, 1)});
+    largest.digests.assign(kResolvedDigestsMax, {0xffff'ffff, base::Bytes(kSignedMessageMax, 1)});
     largest.text = std::string(kResolveTextMax, 'x');
     largest.context = testing::sampled_context();
     largest.times = AnswerTimes{~std::uint64_t{0}, ~std::uint64_t{0}};

@@ -25,13 +25,13 @@ namespace grapevine::wire {
 
 inline constexpr std::uint64_t kRevokedNodeFrom = 200'000'000'000;  // In the year 8307.
 
-// Rule 1, for a ticket that is whole but for its serial.
+// For a ticket that is whole but for its serial.
 std::uint64_t dated_serial(const AdmissionTicket& ticket, std::uint64_t signed_unix_s);
 // When the ticket was signed; nothing: it does not say.
 std::optional<std::uint64_t> signed_at(const AdmissionTicket& ticket);
 
 std::uint64_t number_of(const base::EndpointId& node);
-// Rule 2. `signed_until_unix_s`: at most 50 billion, the year 3554.
+// `signed_until_unix_s`: at most 50 billion, the year 3554.
 RevokedTicket revoked_node(const base::EndpointId& node, std::uint64_t signed_until_unix_s);
 // The moment in an entry that revokes a node; nothing: the entry revokes a ticket.
 std::optional<std::uint64_t> signed_until(const RevokedTicket& entry);

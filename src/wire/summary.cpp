@@ -56,17 +56,17 @@ void write(Writer& out, const Summary& summary) {
 
 // What can be wrong besides the form; the Reader holds the form's error.
 struct Check {
-    std::optional<StatementError> error;
-    void refuse(StatementFault fault, std::string message) {
-        if (!error) error = StatementError{fault, std::move(message)};
+    std::optional<SignedMessageError> error;
+    void refuse(SignedMessageFault fault, std::string message) {
+        if (!error) error = SignedMessageError{fault, std::move(message)};
     }
 };
 
 std::uint8_t read_version(Reader& in, Check& check) {
     const std::uint8_t version = in.u8("version");
     if (in.ok() && version != kSummaryVersion)
-        check.refuse(StatementFault::unknown_version, "summary: version " + std::to_string(version) + " where " +
-                                                          std::to_string(kSummaryVersion) + " is known");
+        check.refuse(SignedMessageFault::unknown_version, "summary: version " + std::to_string(version) + " where " +
+                                                              std::to_string(kSummaryVersion) + " is known");
     return version;
 }
 
@@ -75,7 +75,7 @@ std::string read_name(Reader& in, std::string_view what, Check& check) {
     const base::ByteView text = in.bytes(what, kSummaryMax);
     auto name = parse_name(what, base::as_text(text));
     if (name) return *std::move(name);
-    if (in.ok()) check.refuse(StatementFault::bad_name, "summary: " + name.error().message);
+    if (in.ok()) check.refuse(SignedMessageFault::bad_name, "summary: " + name.error().message);
     return {};
 }
 
@@ -132,16 +132,16 @@ Summary read_summary(Reader& in, Check& check) {
     return summary;
 }
 
-tl::unexpected<StatementError> refuse(StatementFault fault, std::string message) {
-    return tl::unexpected<StatementError>(StatementError{fault, std::move(message)});
+tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string message) {
+    return tl::unexpected<SignedMessageError>(SignedMessageError{fault, std::move(message)});
 }
 
-tl::expected<Summary, StatementError> read_body(base::ByteView body) {
+tl::expected<Summary, SignedMessageError> read_body(base::ByteView body) {
     Reader in("summary", body);
     Check check;
     Summary summary = read_summary(in, check);
     if (check.error) return tl::unexpected(*check.error);
-    if (!in.ok()) return refuse(StatementFault::malformed, in.error().message);
+    if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
     return summary;
 }
 
@@ -190,18 +190,18 @@ SignedSummary sign(const base::SecretKey& key, Summary summary) {
     return SignedSummary{key.id(), std::move(summary), sign_envelope(key, kDomain, kSummaryKind, body.take())};
 }
 
-tl::expected<SignedSummary, StatementError> open_summary(base::ByteView bytes, base::VerificationMemo* memo) {
+tl::expected<SignedSummary, SignedMessageError> open_summary(base::ByteView bytes, base::VerificationMemo* memo) {
     if (bytes.size() > kSummaryMax)
-        return refuse(StatementFault::oversized, "summary: " + std::to_string(bytes.size()) + " bytes where " +
-                                                     std::to_string(kSummaryMax) + " are allowed");
+        return refuse(SignedMessageFault::oversized, "summary: " + std::to_string(bytes.size()) + " bytes where " +
+                                                         std::to_string(kSummaryMax) + " are allowed");
     const auto envelope = read_envelope("summary", bytes, kSummaryMax);
-    if (!envelope) return refuse(StatementFault::malformed, envelope.error().message);
+    if (!envelope) return refuse(SignedMessageFault::malformed, envelope.error().message);
     if (envelope->kind != kSummaryKind)
-        return refuse(StatementFault::unknown_kind, "summary: unknown kind " + std::to_string(envelope->kind));
+        return refuse(SignedMessageFault::unknown_kind, "summary: unknown kind " + std::to_string(envelope->kind));
     auto summary = read_body(envelope->body);
     if (!summary) return tl::unexpected(summary.error());
     if (!signature_holds(kDomain, *envelope, bytes, memo))
-        return refuse(StatementFault::bad_signature, "summary: not signed by " + envelope->signer.short_hex());
+        return refuse(SignedMessageFault::bad_signature, "summary: not signed by " + envelope->signer.short_hex());
     return SignedSummary{envelope->signer, *std::move(summary), base::Bytes(bytes.begin(), bytes.end())};
 }
 

@@ -72,8 +72,8 @@ Summary normalized(Summary summary);
 SignedSummary sign(const base::SecretKey& key, Summary summary);
 
 // Checks size, form, version and names first, because they are cheap, and the signature last.
-tl::expected<SignedSummary, StatementError> open_summary(base::ByteView envelope,
-                                                         base::VerificationMemo* memo = nullptr);
+tl::expected<SignedSummary, SignedMessageError> open_summary(base::ByteView envelope,
+                                                             base::VerificationMemo* memo = nullptr);
 
 // A look before the signature is checked, as wire/peek.hpp: nothing is believed because of it. Nothing when the bytes
 // have not the form above; open_summary then says what is wrong.

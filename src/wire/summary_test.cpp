@@ -62,10 +62,10 @@ base::Bytes body_of(const SignedSummary& summary) {
     return {body.begin(), body.end()};
 }
 
-StatementFault fault_of(const base::Bytes& bytes) {
+SignedMessageFault fault_of(const base::Bytes& bytes) {
     const auto summary = open_summary(bytes);
     EXPECT_FALSE(summary);
-    return summary ? StatementFault{} : summary.error().fault;
+    return summary ? SignedMessageFault{} : summary.error().fault;
 }
 
 std::string error_of(const base::Bytes& body) {
@@ -210,11 +210,11 @@ TEST(Summary, AnyChangedBitIsRefused) {
 
 TEST(Summary, ASignatureForAnotherPurposeIsNone) {
     const base::Bytes body = body_of(sign(key_of(1), typical()));
-    EXPECT_EQ(fault_of(envelope(body, 1, "grapevine statement 1")), StatementFault::bad_signature);
+    EXPECT_EQ(fault_of(envelope(body, 1, "grapevine statement 1")), SignedMessageFault::bad_signature);
     base::VerificationMemo memo;
     memo.add(base::blake3(envelope(body, 1, "grapevine statement 1")));
     EXPECT_FALSE(open_summary(envelope(body, 1, "grapevine statement 1"), &memo))
-        << "what was verified as a statement is no summary";
+        << "what was verified as a signed message is no summary";
 }
 
 TEST(Summary, ASignatureIsVerifiedOnce) {
@@ -234,10 +234,10 @@ TEST(Summary, EveryCutAndEveryExtraByteIsMalformed) {
     base::Bytes bytes = sign(key_of(1), typical()).envelope;
     for (std::size_t size = 0; size < bytes.size(); ++size) {
         EXPECT_EQ(fault_of(base::Bytes(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(size))),
-                  StatementFault::malformed);
+                  SignedMessageFault::malformed);
     }
     bytes.push_back(0);
-    EXPECT_EQ(fault_of(bytes), StatementFault::malformed);
+    EXPECT_EQ(fault_of(bytes), SignedMessageFault::malformed);
 }
 
 TEST(Summary, EveryCutOfABodyIsMalformed) {
@@ -245,7 +245,7 @@ TEST(Summary, EveryCutOfABodyIsMalformed) {
         const base::Bytes body = body_of(sign(key_of(1), summary));
         for (std::size_t size = 0; size < body.size(); ++size) {
             const base::Bytes cut(body.begin(), body.begin() + static_cast<std::ptrdiff_t>(size));
-            EXPECT_EQ(fault_of(envelope(cut)), StatementFault::malformed) << size;
+            EXPECT_EQ(fault_of(envelope(cut)), SignedMessageFault::malformed) << size;
         }
     }
 }
@@ -272,13 +272,14 @@ TEST(Summary, FieldsThatCameLaterAreIgnoredAndKept) {
 
 TEST(Summary, FaultsAreToldApart) {
     const base::Bytes body = body_of(sign(key_of(1), typical()));
-    EXPECT_EQ(fault_of(base::Bytes(kSummaryMax + 1)), StatementFault::oversized);
-    EXPECT_EQ(fault_of(envelope(body, 2)), StatementFault::unknown_kind);
-    EXPECT_EQ(fault_of(envelope(hex("02"))), StatementFault::unknown_version) << "whatever its form";
+    EXPECT_EQ(fault_of(base::Bytes(kSummaryMax + 1)), SignedMessageFault::oversized);
+    EXPECT_EQ(fault_of(envelope(body, 2)), SignedMessageFault::unknown_kind);
+    EXPECT_EQ(fault_of(envelope(hex("02"))), SignedMessageFault::unknown_version) << "whatever its form";
     EXPECT_EQ(fault_of(envelope(changed(typical(), "07 64656661756c74", "07 44656661756c74"))),
-              StatementFault::bad_name);
-    EXPECT_EQ(fault_of(envelope(changed(typical(), "05 6d65736832", "00"))), StatementFault::bad_name);
-    EXPECT_EQ(fault_of(envelope(changed(typical(), "06 62726f6b6572", "06 2d726f6b6572"))), StatementFault::bad_name);
+              SignedMessageFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(changed(typical(), "05 6d65736832", "00"))), SignedMessageFault::bad_name);
+    EXPECT_EQ(fault_of(envelope(changed(typical(), "06 62726f6b6572", "06 2d726f6b6572"))),
+              SignedMessageFault::bad_name);
 }
 
 TEST(Summary, ErrorsNameTheThingAndTheRule) {

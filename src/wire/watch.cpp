@@ -14,7 +14,7 @@ namespace {
 enum class Tag : std::uint8_t { begin = 0x50, told = 0x51, whole = 0x52, gone = 0x53, beat = 0x54, mesh = 0x55 };
 
 constexpr std::size_t kSmallFrameMax = 256;
-static_assert(kStatementMax + 2 * kVarint32Max <= kWatchFrameMax);
+static_assert(kSignedMessageMax + 2 * kVarint32Max <= kWatchFrameMax);
 static_assert(1 + 1 + kNameMax + kVarint32Max <= kSmallFrameMax && base::kIdBytes + 1 <= kSmallFrameMax);
 
 std::optional<FrameRule> rule_of(std::uint8_t tag) {
@@ -44,7 +44,7 @@ void write(Writer& out, const WatchBegin& begin) {
 }
 void write(Writer& out, const WatchTold& told) {
     out.varint(told.age_ms);
-    out.bytes(told.statement);
+    out.bytes(told.signed_message);
 }
 void write(Writer&, const WatchWhole&) {}
 void write(Writer& out, const WatchGone& gone) {
@@ -75,8 +75,8 @@ WatchBegin read_begin(Reader& in) {
 WatchTold read_told(Reader& in) {
     WatchTold told;
     told.age_ms = in.u32("age");
-    const base::ByteView statement = in.bytes("statement", kStatementMax);
-    told.statement.assign(statement.begin(), statement.end());
+    const base::ByteView signed_message = in.bytes("signed message", kSignedMessageMax);
+    told.signed_message.assign(signed_message.begin(), signed_message.end());
     return told;
 }
 

@@ -6,10 +6,10 @@
 //
 // Form and rules are those of mesh.hpp: tag u8, length (postcard varint), payload (postcard); bytes after the known
 // fields are ignored. Begin comes first, and once. Payloads: Begin: version u8, mesh, staleness u32 (ms) · Told: age
-// u32 (ms), statement · Whole: nothing · Gone: id (32 bytes), cause u8 · Beat: nothing · Mesh: name, change u8.
+// u32 (ms), signed message · Whole: nothing · Gone: id (32 bytes), cause u8 · Beat: nothing · Mesh: name, change u8.
 //
-// A statement travels as its author signed it (digest.hpp); the age is the gateway's word, in milliseconds since it was
-// heard there. Gone and Mesh are the gateway's word alone: by them it can withhold, and nothing more.
+// A signed message travels as its author signed it (digest.hpp); the age is the gateway's word, in milliseconds since
+// it was heard there. Gone and Mesh are the gateway's word alone: by them it can withhold, and nothing more.
 
 #include <cstddef>
 #include <cstdint>
@@ -26,7 +26,7 @@
 namespace grapevine::wire {
 
 inline constexpr std::uint8_t kWatchVersion = 1;
-inline constexpr std::size_t kWatchFrameMax = 2304;  // Of a payload: kStatementMax, and room for fields.
+inline constexpr std::size_t kWatchFrameMax = 2304;  // Of a payload: kSignedMessageMax, and room for fields.
 inline constexpr std::string_view kDirectorySuffix = "#directory";
 inline constexpr std::string_view kMeshesSuffix = "#meshes";
 
@@ -42,7 +42,7 @@ struct WatchBegin {
 // Tag 0x51.
 struct WatchTold {
     std::uint32_t age_ms = 0;
-    base::Bytes statement;  // Unexamined, at most kStatementMax.
+    base::Bytes signed_message;  // Unexamined, at most kSignedMessageMax.
     friend bool operator==(const WatchTold&, const WatchTold&) = default;
 };
 // Tag 0x52: all that was known when the stream began has been told.

@@ -91,7 +91,7 @@ TEST(Watch, AFrameOverItsLimitIsRefusedBeforeItsBodyComes) {
     told.feed(hex("51 8112"));  // 2305
     ASSERT_FALSE(told.next());
     WatchFrameReader largest;
-    largest.feed(encode(WatchTold{4'294'967'295, base::Bytes(kStatementMax, 1)}));
+    largest.feed(encode(WatchTold{4'294'967'295, base::Bytes(kSignedMessageMax, 1)}));
     EXPECT_TRUE(largest.next());
     WatchFrameReader beat;
     beat.feed(hex("54 8102"));

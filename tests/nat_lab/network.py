@@ -185,7 +185,7 @@ class Network:
 
     def _arrive(self, host, packet, now):
         if self.apart and frozenset((packet.origin.name, host.name)) in self.apart:
-            raise nat.Dropped("way is cut")
+            raise nat.Dropped("path is cut")
         if packet.protocol == packets.UDP:
             flow = self.flows.setdefault((packet.origin.name, host.name), Flow(now))
             flow.packets += 1

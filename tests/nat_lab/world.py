@@ -201,7 +201,7 @@ class World:
             setattr((self.hosts.get(name) or self._site(name)).link, key, value)
 
     def apart(self, one, other, is_cut):
-        """Breaks the way between two hosts, and nothing else."""
+        """Breaks the path between two hosts, and nothing else."""
         change = self.network.apart.add if is_cut else self.network.apart.discard
         change(frozenset((self.hosts[one].name, self.hosts[other].name)))
 

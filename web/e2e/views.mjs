@@ -163,18 +163,21 @@ export async function a_node_says_by_which_way_it_is_reached({ page, open }) {
   const reached = await until('a node is connected with the one that is asked of it', async () => {
     const world = await api('/api/world');
     for (const { id } of world.nodes.filter((node) => node.here && node.state === 'member')) {
-      const ways = (await api(`/api/nodes/${id}`)).why?.paths ?? [];
-      const used = ways.find((way) => way.active);
-      if (used) return { id, way: used.way };
+      const paths = (await api(`/api/nodes/${id}`)).why?.paths ?? [];
+      const used = paths.find((path) => path.active);
+      if (used) return { id, remote: used.remote };
     }
     return null;
   });
   await open(`/nodes/${reached.id}`);
-  const row = page.getByRole('region', { name: 'Table of ways' }).locator('tr', { hasText: 'in use' });
+  const row = page.getByRole('region', { name: 'Table of paths' }).locator('tr', { hasText: 'in use' });
   await row.first().waitFor();
-  const said = (await api(`/api/nodes/${reached.id}`)).why.paths.find((way) => way.active)?.way;
+  const said = (await api(`/api/nodes/${reached.id}`)).why.paths.find((path) => path.active)?.remote;
   const text = await row.first().innerText();
-  check(text.includes(said ?? reached.way) || text.includes(reached.way), `${reached.way} is not in "${text}"`);
+  check(
+    text.includes(said ?? reached.remote) || text.includes(reached.remote),
+    `${reached.remote} is not in "${text}"`,
+  );
 }
 
 export async function a_lost_connection_is_said({ page, open, base }) {

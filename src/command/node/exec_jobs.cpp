@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/spawn_process.hpp"
 
 namespace grapevine::apps {

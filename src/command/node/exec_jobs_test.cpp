@@ -60,7 +60,6 @@ struct ExecJobsTest : ::testing::Test {
     base::Duration time_max = 60s;
 };
 
-// Rules 1 and 2.
 TEST_F(ExecJobsTest, ThePayloadIsStdinAndStdoutTheReply) {
     expect_done("tr a-z A-Z", "HELLO", {'h', 'e', 'l', 'l', 'o'});
     expect_done("printf %s \"$GRAPEVINE_KIND $GRAPEVINE_NAME $GRAPEVINE_FROM\"",
@@ -70,7 +69,6 @@ TEST_F(ExecJobsTest, ThePayloadIsStdinAndStdoutTheReply) {
     expect_done("exec <&-; echo read nothing", "read nothing\n", std::vector<std::uint8_t>(61440, 'x'));
 }
 
-// Rule 2.
 TEST_F(ExecJobsTest, AFailureSaysWhy) {
     expect_failed("echo first >&2; echo last words >&2; echo half a reply; exit 3", "last words");
     expect_failed("exit 7", "exit code 7");
@@ -81,7 +79,6 @@ TEST_F(ExecJobsTest, AFailureSaysWhy) {
     EXPECT_NE(text_of(answer->payload).find("not found"), std::string::npos) << text_of(answer->payload);
 }
 
-// Rule 3.
 TEST_F(ExecJobsTest, WhatTakesTooLongOrSaysTooMuchIsKilled) {
     time_max = 50ms;
     expect_failed("sleep 600", "no answer within 50 ms: killed");

@@ -21,7 +21,7 @@ base::Result<object> read_answer(const base::Result<std::string>& line) {
     return reply ? base::Result<object>(std::move(reply->value)) : tl::unexpected(reply.error());
 }
 
-// Rule 1: the smaller, the better.
+// The smaller, the better.
 std::pair<bool, std::uint64_t> distance_of(const object& row) {
     return {text_in(row, "known_via") != "self", number_in(row, "age_ms")};
 }
@@ -54,7 +54,7 @@ bool is_healthy(const object& directory) {
     return health != nullptr && text_in(*health, "state") == "healthy";
 }
 
-// Rule 4. Each is compared with the first of its mesh.
+// Each is compared with the first of its mesh.
 boost::json::array apart(const std::vector<DirectoryAnswer>& answers) {
     std::map<std::string, std::pair<const io::NodeRecord*, std::set<std::string>>> first;
     std::map<std::string, object> parts;

@@ -11,8 +11,8 @@
 #include <boost/json.hpp>
 
 #include "command/command.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "io/control/json.hpp"
@@ -100,7 +100,7 @@ std::vector<std::string> ledger_lines(const object& answer) {
                                           {"PEAK", Align::right, 3},
                                           {"LIMIT", Align::right},
                                           {"STATE"},
-                                          {"LAW", Align::left, 4}},
+                                          {"RULE", Align::left, 4}},
                                          std::move(rows)))
         lines.push_back(std::move(line));
     return lines;

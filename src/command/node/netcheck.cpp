@@ -10,8 +10,8 @@
 #include "base/encoding.hpp"
 #include "cli/version.hpp"
 #include "command/command.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 

@@ -11,8 +11,8 @@
 #include "base/units.hpp"
 #include "cli/json.hpp"
 #include "command/command.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 

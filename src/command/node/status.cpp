@@ -6,9 +6,9 @@
 
 #include "cli/json.hpp"
 #include "command/command.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/health_words.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "command/shared/text.hpp"
@@ -125,7 +125,7 @@ Command status_command() {
         .arguments = {"[NODE]", 0, 1},
         .summary = "show one running node: addresses, neighbours, ledger",
         .codes = kQueryCodes,
-        .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, with every figure"}}, query_flags()),
+        .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, with every counter"}}, query_flags()),
         .run = run_status};
 }
 

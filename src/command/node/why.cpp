@@ -9,8 +9,8 @@
 #include "base/encoding.hpp"
 #include "cli/json.hpp"
 #include "command/command.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "io/control/node_registry.hpp"
@@ -94,7 +94,7 @@ std::string guess_text(const object& row) {
 }
 
 std::string path_text(const object& row) {
-    std::string out = text_in(row, "way") + (flag_in(row, "predicted") ? " (its router may use it next): " : ": ");
+    std::string out = text_in(row, "remote") + (flag_in(row, "predicted") ? " (its router may use it next): " : ": ");
     if (row.contains("guess"))
         out += guess_text(row);
     else if (flag_in(row, "active"))
@@ -154,7 +154,7 @@ std::string history_of_peer(const Terminal& terminal, const object& answer) {
     append_line(out, "overlay", overlay_text(answer));
     for_each_row(answer, "connections",
                  [&](const object& row) { append_line(out, "connection", connection_text(row)); });
-    for_each_row(answer, "paths", [&](const object& row) { append_line(out, "way", path_text(row)); });
+    for_each_row(answer, "paths", [&](const object& row) { append_line(out, "path", path_text(row)); });
     for_each_row(answer, "addresses", [&](const object& row) { append_line(out, "address", address_text(row)); });
     if (out.size() > head) out.insert(head, "\n");
     const std::string events = events_table(terminal, answer);

@@ -205,7 +205,7 @@ Command relay_command() {
             "Serves until SIGTERM or Ctrl-C, and then tells its clients to come back. Everyone who reaches it may "
             "use it unless --access names a file. Each line of that file is the public key of a node, or `token "
             "WORD` for clients that bring this word; SIGHUP reads the file again. A new certificate is noticed "
-            "without a signal. /metrics has the figures, /healthz says ok while the certificate is valid.",
+            "without a signal. /metrics has the counters, /healthz says ok while the certificate is valid.",
         .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
         .flags =
             {{"--listen", cli::Arity::many, "ADDR:PORT", "where to listen; port 0 chooses", kRelayListen},

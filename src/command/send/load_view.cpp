@@ -1,7 +1,7 @@
 #include "command/send/load_view.hpp"
 
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "io/control/json.hpp"
 

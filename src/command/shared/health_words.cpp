@@ -1,8 +1,8 @@
 #include "command/shared/health_words.hpp"
 
 #include "base/encoding.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 
 namespace grapevine::apps {
 namespace {

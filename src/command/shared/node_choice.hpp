@@ -29,10 +29,10 @@ struct NodeSelector {
     std::string flag = "--node";
 };
 
-// All that fit, in their order, by rule 1. Errors: not_found.
+// All nodes that match, in their order. Errors: not_found.
 base::Result<std::vector<io::NodeRecord>> nodes_named(std::vector<io::NodeRecord> running, const std::string& name);
 
-// By rule 2, all that would do as well as the first. Errors: not_found; invalid when several fit.
+// The first match, and the other nodes that match equally well. Errors: not_found; invalid when several fit.
 base::Result<std::vector<io::NodeRecord>> choose_nodes(std::vector<io::NodeRecord> running,
                                                        const NodeSelector& selector);
 // The first of them.

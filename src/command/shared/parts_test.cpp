@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/version.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/node_view.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/spawn_process.hpp"
 #include "command/shared/stdio.hpp"

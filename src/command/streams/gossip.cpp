@@ -1,4 +1,4 @@
-// `grapevine gossip`: the C++ twin of iroh-gossip's chat example.
+// `grapevine gossip`: the C++ counterpart of iroh-gossip's chat example.
 
 #include <sys/ioctl.h>
 #include <unistd.h>

@@ -18,7 +18,7 @@ bool is_letter(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
-// Rule 3; a colon is for the rules of whoever reads it.
+// Colons are reserved for the recording rules of Prometheus.
 std::string valid_name(std::string_view text) {
     std::string name;
     for (const char c : text)

@@ -34,7 +34,7 @@ public:
     // Of labels with the same name the first counts; those without a value are left out.
     using Labels = std::vector<std::pair<std::string, std::string>>;
 
-    // False: left out (rule 2 or 4).
+    // False: the sample was left out.
     bool add(const Family& family, const Labels& labels, double value);
     // Buckets hold the items up to and including their bound, the last one the rest: one more than there are bounds.
     bool add_histogram(const Family& family, const Labels& labels, std::span<const double> bounds,

@@ -382,7 +382,6 @@ base::Status Store::insert_point(const otlp::PointRow& point, std::int64_t serie
          series});
     if (!done) return done;
     ++out.stored;
-    // Rule 6.
     done = database_.execute(
         "UPDATE series SET kept_ns = ?1, kept_value = ?2, kept_count = ?3 WHERE id = ?4 AND"
         " NOT (kept_value = ?2 AND kept_count = ?3 AND kept_ns >= 0 AND ?1 - kept_ns BETWEEN 0 AND ?5)",

@@ -49,9 +49,9 @@ struct StoreLimits {
 struct Added {
     std::uint64_t stored = 0;
     std::uint64_t duplicates = 0;  // Here already.
-    std::uint64_t refused = 0;     // Rule 5.
-    std::uint64_t cut = 0;         // Attributes beyond their bytes.
-    std::string reason;            // Of the first that was refused.
+    std::uint64_t refused = 0;
+    std::uint64_t cut = 0;  // Attributes beyond their bytes.
+    std::string reason;     // Of the first that was refused.
 };
 
 struct StoreCounters {
@@ -59,7 +59,7 @@ struct StoreCounters {
     std::uint64_t duplicates = 0, refused = 0, attributes_cut = 0;
     std::uint64_t traces_evicted_size = 0, traces_evicted_age = 0;
     std::uint64_t rows_evicted_size = 0, rows_evicted_age = 0;  // Logs, points and series.
-    std::uint64_t items_dropped_full = 0;                       // Rule 4: of requests that found no room.
+    std::uint64_t items_dropped_full = 0;                       // Of requests that found no room.
     std::uint64_t items_dropped_failed = 0;                     // Any other error of the file.
 };
 
@@ -80,7 +80,7 @@ public:
     Store(const Store&) = delete;
     Store& operator=(const Store&) = delete;
 
-    // Errors: exhausted (rule 4), busy (another process has locked the file), failed. Nothing was stored then.
+    // Errors: exhausted, busy (another process has locked the file), failed. Nothing was stored then.
     base::Result<Added> add(const otlp::Decoded<otlp::SpanRow>& spans, base::WallTime now);
     base::Result<Added> add(const otlp::Decoded<otlp::LogRow>& logs, base::WallTime now);
     base::Result<Added> add(const otlp::Decoded<otlp::PointRow>& points, base::WallTime now);
@@ -93,7 +93,8 @@ public:
     // Newest first.
     base::Result<std::vector<TimelineEvent>> find_timeline(const TimelineFilter& filter);
 
-    // Rule 3, a piece at a time; true while there is more to do. To be called now and then also when nothing comes.
+    // Deletes the oldest data, a piece at a time; true while there is more to do. To be called now and then also when
+    // nothing comes.
     bool maintain(base::WallTime now);
 
     // Why the file that was here before is set aside; empty if it was not.
@@ -124,7 +125,7 @@ private:
     base::Status insert(const otlp::LogRow& log, std::int64_t resource, Added& out);
     base::Status insert(const otlp::PointRow& point, std::int64_t resource, Added& out);
     base::Status insert_point(const otlp::PointRow& point, std::int64_t series, Added& out);
-    // Ids of rows that are made if absent; 0 when rule 5 refuses.
+    // Ids of rows that are made if absent; 0 if their table is full.
     base::Result<std::int64_t> resource_id(const otlp::ResourceRow& resource, Added& out);
     base::Result<std::int64_t> name_id(std::string_view name, std::int64_t start_ns);
     base::Result<std::int64_t> series_id(const otlp::PointRow& point, std::int64_t resource, Added& out);

@@ -77,7 +77,6 @@ TEST(Store, CountsASpanThatIsSentTwiceOnce) {
     EXPECT_EQ(rows_in(*store, "SELECT spans FROM traces"), 2);
 }
 
-// Rule 2.
 TEST(Store, TakesHostileValuesAsValues) {
     const io::TempDir dir;
     const auto store = open_store(dir);
@@ -114,7 +113,7 @@ TEST(Store, CallsATraceByItsRootAndUntilThenByItsEarliestSpan) {
     EXPECT_EQ(rows_in(*store, "SELECT start_ns FROM traces"), static_cast<std::int64_t>(kNow));
 }
 
-// Rule 3, by size, and rule 4: the file is bounded, the oldest traces go whole, and it shrinks again.
+// The file is bounded, the oldest traces go whole, and it shrinks again.
 TEST(Store, StaysWithinItsSizeAndLosesTheOldestFirst) {
     const io::TempDir dir;
     StoreLimits limits;
@@ -162,7 +161,7 @@ TEST(Store, LetsGoOfWhatIsTooOldAndGivesTheSpaceBack) {
     EXPECT_LT(store->bytes_of_file(), before / 2);
 }
 
-// Rule 4: a request that finds no room even after trimming is refused whole, and the next small one is taken.
+// A request that finds no room even after trimming is refused whole, and the next small one is taken.
 TEST(Store, RefusesWhatIsLargerThanItself) {
     const io::TempDir dir;
     StoreLimits limits;
@@ -198,7 +197,6 @@ TEST(Store, OutlivesAFullDisk) {
     ::umount(dir.path().c_str());
 }
 
-// Rule 5.
 TEST(Store, BoundsEveryTable) {
     const io::TempDir dir;
     StoreLimits limits;
@@ -231,7 +229,6 @@ TEST(Store, BoundsEveryTable) {
     EXPECT_EQ(store->counters().refused, 5U);
 }
 
-// Rule 6.
 TEST(Store, KeepsAnUnchangedPointOnceAMinute) {
     const io::TempDir dir;
     const auto store = open_store(dir);

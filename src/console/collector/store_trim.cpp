@@ -1,4 +1,4 @@
-// What goes when the store has reached its size, its age or the limit of a table (rules 3 to 5 of store.hpp).
+// What goes when the store has reached its size, its age or the limit of a table.
 
 #include <algorithm>
 #include <array>
@@ -144,7 +144,7 @@ base::Status Store::trim_series(std::int64_t cut_ms, Cause cause) {
     return {};
 }
 
-// Rule 5. Runs inside the transaction of the request.
+// Runs inside the transaction of the request.
 base::Status Store::make_room(Kind kind, const std::uint64_t& rows, std::uint64_t rows_max) {
     if (rows < rows_max) return {};
     const std::int64_t cut = now_ms_ - std::chrono::duration_cast<std::chrono::milliseconds>(kUnused).count();

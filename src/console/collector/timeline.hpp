@@ -45,7 +45,7 @@ public:
     void adopt(std::vector<TimelineEvent> events, std::uint64_t last_seq);
     // The event gets the next sequence number and the wall clock, unless it has a time.
     void add(TimelineEvent event, const Moment& at);
-    // Rule 2: `key` says what it is, `contrary` what it undoes.
+    // `key` says what it is, `contrary` what it undoes.
     void add_once(const std::string& key, const std::string& contrary, TimelineEvent event, const Moment& at);
 
     // What `key` names may be told anew.

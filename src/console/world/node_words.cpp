@@ -180,10 +180,10 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
 std::optional<LoadFact> decode_load(std::string_view line) {
     const auto object = io::parse_json_object("status", line);
     const json::value* load = object ? object->if_contains("load") : nullptr;
-    const json::value* figures = object ? object->if_contains("figures") : nullptr;
-    if (load == nullptr || !load->is_object() || figures == nullptr || !figures->is_object()) return std::nullopt;
-    const LoadFact out{load_of(load->get_object()), number(figures->get_object(), "gossip.payload_sent"),
-                       number(figures->get_object(), "gossip.payload_received")};
+    const json::value* counters = object ? object->if_contains("counters") : nullptr;
+    if (load == nullptr || !load->is_object() || counters == nullptr || !counters->is_object()) return std::nullopt;
+    const LoadFact out{load_of(load->get_object()), number(counters->get_object(), "gossip.payload_sent"),
+                       number(counters->get_object(), "gossip.payload_received")};
     return out.load.memory_kib == 0 ? std::nullopt : std::optional(out);  // It has not measured yet.
 }
 

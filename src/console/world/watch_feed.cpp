@@ -31,7 +31,6 @@ void WatchFeed::set_here(std::set<std::string> meshes) {
     review();
 }
 
-// Rule 1.
 void WatchFeed::review() {
     const std::vector<std::string> known = watcher_.meshes();
     std::set<std::string> wanted(known.begin(), known.end());
@@ -63,7 +62,6 @@ void WatchFeed::end(const std::string& mesh) {
     world_.on_source_gone(source_name(mesh), moment());
 }
 
-// Rule 2.
 void WatchFeed::on_source(const std::string& mesh) {
     const auto it = watches_.find(mesh);
     const auto source = watcher_.source(mesh);

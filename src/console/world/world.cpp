@@ -164,7 +164,7 @@ void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Momen
     settle_links(at);
 }
 
-// The row of the larger sequence wins (rule 1).
+// The row of the larger sequence wins.
 void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
     const NodeRow* known = nodes_.find(row.id);
     if (known == nullptr && nodes_.size() >= kNodesMax) {
@@ -212,7 +212,7 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
     if (held && (others_hold == 0 || others_hold * 2 < others) && info.word == Word::died) {
-        accusers = info.buried_by;  // It may hang, or be cut off: rule 1.
+        accusers = info.buried_by;  // It may hang, or be cut off.
         return NodeState::suspected;
     }
     if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;

@@ -68,7 +68,7 @@ public:
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
     static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
     static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
-    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);    // All of its directory is here; rule 6.
+    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);    // All of its directory is here.
 
     struct Counters {
         std::uint64_t changes = 0;
@@ -130,7 +130,7 @@ public:
     [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
     // Nodes on this machine that are asked for the first time and have not answered yet.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
-    // Members whose health is not known (rule 10).
+    // Members whose health is not known.
     [[nodiscard]] std::size_t health_unknown() const { return health_unknown_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 

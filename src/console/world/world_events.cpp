@@ -95,7 +95,6 @@ void World::apply(const MeshEvent& event, View& view, const Moment& at) {
     refresh(event.id, at);
 }
 
-// Rule 6.
 void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment& at) {
     Info& info = infos_[row.id];
     const Digest& digest = row.digest;
@@ -139,7 +138,7 @@ void World::tell(const MeshEvent& event, const Id& viewer, const View& view, con
     std::string key = word + hex;
     std::string contrary;
     switch (event.kind) {
-        case Kind::joined: timeline_.forget("gone" + hex); return;  // Rule 6.
+        case Kind::joined: timeline_.forget("gone" + hex); return;
         case Kind::left:
         case Kind::died:
         case Kind::stale:

@@ -1,4 +1,4 @@
-// Flows: the traced messages between two nodes, and how many of them failed (rule 9).
+// Flows: the traced messages between two nodes, and how many of them failed.
 
 #include <algorithm>
 #include <numeric>

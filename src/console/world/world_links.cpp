@@ -30,7 +30,7 @@ bool World::says(const Id& id, const Id& other) const {
     return it != infos_.end() && std::binary_search(it->second.said.begin(), it->second.said.end(), other);
 }
 
-// Rule 3: what the node says now, against what it said before.
+// What the node says now, against what it said before.
 void World::relink(const Id& id, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
     if (row == nullptr) return;
@@ -104,7 +104,7 @@ Eager World::eager_of(const LinkId& link) const {
     return of_a && of_b ? Eager::both : of_a ? Eager::a : of_b ? Eager::b : Eager::neither;
 }
 
-// Of two that agree in the way, the longer round trip: a fault may delay one direction's answers only.
+// Of two that agree in the path, the longer round trip: a fault may delay one direction's answers only.
 std::optional<LinkPath> World::path_of(const LinkId& link) const {
     const auto rank = [](const LinkPath& path) { return std::pair(!path.relay.empty(), path.rtt_us); };
     std::optional<LinkPath> out;
@@ -120,9 +120,9 @@ std::optional<LinkPath> World::path_of(const LinkId& link) const {
 }
 
 void World::tell_path(const LinkId& link, const LinkRow& row, const Moment& at) {
-    const std::string way = row.path->relay.empty() ? "directly" : "through the relay " + row.path->relay;
+    const std::string path = row.path->relay.empty() ? "directly" : "through the relay " + row.path->relay;
     const std::string ends = nodes_.find(link.a)->digest.name + " and " + nodes_.find(link.b)->digest.name;
-    timeline_.add({0, 0, "path", link.a.hex(), row.mesh, ends + " now talk " + way, {link.b.hex()}}, at);
+    timeline_.add({0, 0, "path", link.a.hex(), row.mesh, ends + " now talk " + path, {link.b.hex()}}, at);
 }
 
 void World::put_link(const LinkId& id, const std::optional<LinkRow>& row, const Moment& at) {

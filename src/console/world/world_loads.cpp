@@ -1,4 +1,4 @@
-// Loads: what digests and answers say of them (rule 8), and their history.
+// Loads: what digests and answers say of them, and their history.
 
 #include <algorithm>
 

@@ -50,7 +50,7 @@ TEST_F(WorldTest, TheLargerSequenceWins) {
     EXPECT_EQ(world_.nodes().find(id_of(2))->digest.source, id_of(3));
 }
 
-// Rule 1: dead once the last that held it says so.
+// Dead once the last that held it says so.
 TEST_F(WorldTest, DeadIsWhatTheSurvivorsSay) {
     view(1, {row_of(1), row_of(2), row_of(3)});
     view(2, {row_of(1), row_of(2), row_of(3)});
@@ -94,7 +94,6 @@ TEST_F(WorldTest, LeavingAndStaleAreNoDeaths) {
     EXPECT_EQ(state(3), NodeState::member);
 }
 
-// Rule 2.
 TEST_F(WorldTest, WhatNobodyTellsOfIsUnknown) {
     view(1, {row_of(1), row_of(2), row_of(3)});
     world_.on_event(id_of(1), {Kind::died, id_of(3), "m.t.3", {id_of(1)}, ""}, at_);
@@ -116,7 +115,6 @@ TEST_F(WorldTest, WhatNobodyTellsOfIsUnknown) {
     EXPECT_EQ(alert("mesh_unknown:m"), nullptr);
 }
 
-// Rule 3.
 TEST_F(WorldTest, ALinkIsWhatItsEndsSay) {
     view(1, {row_of(1, 1, {2}), row_of(2, 1, {1, 3}), row_of(3)});
     ASSERT_NE(link(1, 2), nullptr);
@@ -171,7 +169,6 @@ TEST_F(WorldTest, AnEndThatWasAskedForIsNoAlarm) {
     EXPECT_EQ(alert("node_dead:" + id_of(3).hex()), nullptr) << "it comes again";
 }
 
-// Rule 6.
 TEST_F(WorldTest, ANodeJoinsOnceALife) {
     const std::uint64_t now = at_.wall.unix_ms;
     const auto row = [&](std::uint32_t node, std::uint64_t started, std::uint64_t sequence = 1) {
@@ -216,7 +213,7 @@ TEST_F(WorldTest, RemembersWhatNodesSaidOfTheirLoad) {
     EXPECT_EQ(points, World::kLoadsMax);
 }
 
-// Rule 1. Those on the small side of a partition still have each other.
+// Those on the small side of a partition still have each other.
 TEST_F(WorldTest, WhomMostHaveBuriedIsSuspected) {
     for (std::uint32_t node = 1; node <= 5; ++node)
         view(node, {row_of(1), row_of(2), row_of(3), row_of(4), row_of(5)});

@@ -217,7 +217,6 @@ void ControlServer::serve(ClientId id, std::string_view line) {
     }
 }
 
-// Rule 2.
 bool ControlServer::has_room_for(std::string_view line) const {
     if (clients_.size() <= kLongMax) return true;
     const auto held = std::count_if(clients_.begin(), clients_.end(), [](const auto& entry) {

@@ -48,7 +48,7 @@ public:
     // A client that waits for an answer, holds a lease or has a feed of its own is gone. Not called any more once the
     // server ends.
     virtual void on_gone(ClientId) {}
-    // Whether the request waits for more than this process (rule 2).
+    // Whether the request waits for more than this process.
     [[nodiscard]] virtual bool may_take_long(std::string_view) const { return false; }
 };
 
@@ -100,7 +100,7 @@ public:
     // The first answer goes to the client, and then what its feed has.
     void start_watching(ClientId client, std::string_view line, Feed feed = Feed::published);
     void publish(std::string_view line);
-    // A line to one watcher, within rule 6.
+    // A line to one watcher, unless it is too far behind.
     void tell(ClientId client, std::string_view line);
 
     [[nodiscard]] std::size_t clients() const { return clients_.size(); }

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 #include "io/host.hpp"
 
 namespace grapevine::io {

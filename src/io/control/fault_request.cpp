@@ -161,7 +161,7 @@ json::object fault_object(const ActiveFault& fault, base::TimePoint now) {
 std::string encode_begun(const ActiveFault& fault, const Host& host) {
     json::object row = fault_object(fault, host.now());
     if (fault.spec.packets && !fault.spec.packets->peers.empty()) {
-        row["ways"] = array_of(fault.spec.packets->peers, [&](const base::EndpointId& peer) {
+        row["targets"] = array_of(fault.spec.packets->peers, [&](const base::EndpointId& peer) {
             return json::object{{"id", peer.hex()},
                                 {"addrs", array_of(paths_to(host.stack(), peer, host.now()),
                                                    [](const base::SocketAddr& addr) { return addr.text(); })}};

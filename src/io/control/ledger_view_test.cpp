@@ -32,7 +32,7 @@ protected:
             all[string_member(row.as_object(), "kind").value_or("")] = row.as_object();
         return all;
     }
-    std::uint64_t figure(const std::string& name) {
+    std::uint64_t counter(const std::string& name) {
         for (const stack::NamedCounter& entry : host_->named_counters())
             if (entry.name == name) return entry.value;
         return 999;
@@ -104,15 +104,15 @@ TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     EXPECT_GE(unsigned_member(told["timer"], "alive"), 200U);
     EXPECT_EQ(unsigned_member(told["timer"], "limit"), 64U);
     EXPECT_EQ(unsigned_member(told["stream"], "alive"), 50U);
-    EXPECT_EQ(figure("ledger.invariants_broken"), 2U);
+    EXPECT_EQ(counter("ledger.invariants_broken"), 2U);
     auto second = *ControlClient::connect(temp_.path(), 1s);
     EXPECT_EQ(string_member(rows(second)["timer"], "state"), "broken");
     for (const TaskId timer : timers)
         runtime_.cancel(timer);
     streams.clear();
     EXPECT_TRUE(run_until(runtime_, [&] { return kept_ == 2; }, 60s));
-    EXPECT_EQ(figure("ledger.invariants_broken"), 0U);
-    EXPECT_EQ(figure("ledger.invariants_broken_ever"), 2U);
+    EXPECT_EQ(counter("ledger.invariants_broken"), 0U);
+    EXPECT_EQ(counter("ledger.invariants_broken_ever"), 2U);
     EXPECT_EQ(broken_, 2);
 }
 

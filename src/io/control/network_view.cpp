@@ -50,7 +50,7 @@ base::IpFamily family_of(const Host& host) {
     return has_v4 || addrs.empty() ? base::IpFamily::v4 : base::IpFamily::v6;
 }
 
-// The peers of the overlay, by the way that leads there.
+// The peers of the overlay, by the path that leads there.
 struct Peers {
     std::size_t ipv4 = 0, ipv6 = 0, relayed = 0;
 };

@@ -90,9 +90,9 @@ void NodeControl::ping(ClientId client, const std::string& name) {
     const auto peer = host_.stack().node().resolve(name);
     if (peer) return ping(client, name, *peer);
     if (const auto parts = wire::split_name(name); parts && parts->mesh != record_.mesh && !parts->digits.empty()) {
-        const fabric::QuestionId question =
+        const fabric::QueryId query =
             host_.stack().services()->lookup.ask(name, host_.now() + kPingLookupMax, host_.now());
-        questions_.emplace(question, PendingAnswer{client, name, host_.now(), true});
+        queries_.emplace(query, PendingAnswer{client, name, host_.now(), true});
         return host_.touch();
     }
     base::Error error = peer.error();
@@ -230,17 +230,17 @@ void NodeControl::finish_delivery(const delivery::Finished& finished) {
 }
 
 void NodeControl::resolve(ClientId client, const ResolveRequest& wanted) {
-    const fabric::QuestionId question =
+    const fabric::QueryId query =
         host_.stack().services()->lookup.ask(wanted.name, host_.now() + wanted.deadline, host_.now());
-    questions_.emplace(question, PendingAnswer{client, wanted.name, host_.now()});
+    queries_.emplace(query, PendingAnswer{client, wanted.name, host_.now()});
     host_.touch();
 }
 
 void NodeControl::finish_resolution(const fabric::Done& done) {
-    const auto it = questions_.find(done.question);
-    if (it == questions_.end()) return;
+    const auto it = queries_.find(done.query);
+    if (it == queries_.end()) return;
     const PendingAnswer asked = std::move(it->second);
-    questions_.erase(it);
+    queries_.erase(it);
     if (asked.is_for_ping) return ping_found(asked.client, asked.name, done.outcome);
     server_->answer(asked.client, encode_resolution(host_, done.outcome, asked.name, host_.now() - asked.asked));
 }

@@ -85,7 +85,7 @@ private:
         ClientId client;
         std::string name;
     };
-    std::map<stack::RequestId, PendingPing> pings_;  // At most one a client: ControlServer's rule 4.
+    std::map<stack::RequestId, PendingPing> pings_;  // At most one a client.
     struct PendingAnswer {
         ClientId client;
         std::string name;
@@ -93,7 +93,7 @@ private:
         bool is_for_ping = false;  // Of a lookup.
     };
     std::map<delivery::MessageSequence, PendingAnswer> deliveries_;  // Likewise.
-    std::map<fabric::QuestionId, PendingAnswer> questions_;          // Likewise.
+    std::map<fabric::QueryId, PendingAnswer> queries_;               // Likewise.
 };
 
 }  // namespace grapevine::io

@@ -49,7 +49,7 @@ public:
     NodeFollower(const NodeFollower&) = delete;
     NodeFollower& operator=(const NodeFollower&) = delete;
 
-    // At the end of this turn (rule 2). While it is not open it does nothing: who opens asks anew.
+    // At the end of this turn. While it is not open it does nothing: who opens asks anew.
     void ask(Question question);
     // The same after a while, unless it is asked before.
     void ask_later(Question question, base::Duration delay);

@@ -58,7 +58,7 @@ json::value load_value(const std::optional<wire::Load>& load) {
 json::object neighbor_object(const stack::NeighborRow& row) {
     return {{"id", row.id.hex()},
             {"name", row.name},
-            {"remote", row.way},
+            {"remote", row.remote_text},
             {"rtt_us", json_us(row.rtt)},
             {"silence_ms", json_ms(row.silence)},
             {"eager", row.eager},
@@ -250,9 +250,9 @@ std::string encode_directory(const Host& host) {
 }
 
 std::string encode_status(Host& host, const NodeRecord& record, const ControlServer& server, const NodeFaults* faults) {
-    json::object figures;
-    for (const stack::NamedCounter& figure : host.named_counters())
-        figures[figure.name] = figure.value;
+    json::object counters;
+    for (const stack::NamedCounter& counter : host.named_counters())
+        counters[counter.name] = counter.value;
     const std::uint64_t now_ms = host.runtime().wall_now().unix_ms;
     return json::serialize(
         json::object{{"ok", true},
@@ -274,7 +274,7 @@ std::string encode_status(Host& host, const NodeRecord& record, const ControlSer
                      {"allows_faults", faults != nullptr},
                      {"faults", array_of(faults != nullptr ? faults->active() : std::vector<ActiveFault>(),
                                          [&](const ActiveFault& fault) { return fault_object(fault, host.now()); })},
-                     {"figures", std::move(figures)},
+                     {"counters", std::move(counters)},
                      {"ledger", ledger_object(host.leak_watch().census())},
                      {"control", control_object(server)}});
 }

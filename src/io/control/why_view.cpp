@@ -98,7 +98,7 @@ std::string connection_text(const stack::Why& why) {
     if (up == why.connections.end()) return why.connections.empty() ? "not connected" : "being dialled";
     const bool is_doubted =
         std::ranges::any_of(why.paths, [](const auto& path) { return path.row.is_active && path.row.is_doubted; });
-    return (is_doubted ? "waiting for an answer over " : "connected over ") + up->way + ", last packet " +
+    return (is_doubted ? "waiting for an answer over " : "connected over ") + up->remote_text + ", last packet " +
            seconds_text(up->silence) + " ago";
 }
 
@@ -144,7 +144,7 @@ json::object connection_object(const stack::WhyConnection& row, base::TimePoint 
     out["origin"] = row.seen.origin == quic::Origin::outgoing ? "outgoing" : "incoming";
     out["since_ms"] = base::in_ms(now - row.seen.since);
     if (row.seen.up) {
-        out["remote"] = row.way;
+        out["remote"] = row.remote_text;
         out["rtt_us"] = base::in_us(row.rtt);
         out["silence_ms"] = base::in_ms(row.silence);
         out["bytes_sent"] = row.bytes_sent;
@@ -163,7 +163,7 @@ json::object address_object(const stack::WhyAddress& row, base::TimePoint now) {
         out["tried_ago_ms"] = base::in_ms(now - row.tried->at);
         out["fate"] = stack::name(row.tried->fate);
     }
-    // The peer may have dialled, or the way was found later.
+    // The peer may have dialled, or the path was found later.
     const bool has_answered = row.tried && row.tried->fate == stack::AddressFate::answered;
     const auto asked = row.path && row.path->is_active ? std::optional(now)
                        : row.path                      ? row.path->asked_at
@@ -191,10 +191,10 @@ json::array events_array(const Host& host, const stack::History& history) {
     return out;
 }
 
-// A way to a connected peer, and what is known of it.
+// A path to a connected peer, and what is known of it.
 json::object path_object(const stack::WhyPath& path, base::TimePoint now) {
     json::object out;
-    out["way"] = path.way;
+    out["remote"] = path.remote_text;
     out["active"] = path.row.is_active;
     out["in_doubt"] = path.row.is_doubted;
     if (path.is_predicted) out["predicted"] = true;
@@ -204,11 +204,12 @@ json::object path_object(const stack::WhyPath& path, base::TimePoint now) {
     return out;
 }
 
-// Ports that were guessed are a way as well, in the list of ways.
+// Ports that were guessed are a path as well, in the list of paths.
 json::object guess_object(const paths::GuessRow& guess, base::TimePoint now) {
     json::object out;
     const std::string at = guess.peer_at.text();
-    out["way"] = guess.from_side_ports ? at + " from random ports" : "random ports of " + at.substr(0, at.rfind(':'));
+    out["remote"] =
+        guess.from_side_ports ? at + " from random ports" : "random ports of " + at.substr(0, at.rfind(':'));
     out["active"] = false;
     out["in_doubt"] = false;
     out["guess"] = paths::name(guess.state);

@@ -84,7 +84,7 @@ TEST_F(NodeFaultsTest, APeerIsCutOffUntilTheClientIsGone) {
     const object answer = ask(*client, R"({"op":"fault","loss":1,"peers":[")" + id + "\"]}");
     ASSERT_EQ(error_of(answer), "");
     const object& fault = answer.at("fault").as_object();
-    EXPECT_EQ(fault.at("ways").as_array().at(0).as_object().at("addrs").as_array().at(0).as_string(),
+    EXPECT_EQ(fault.at("targets").as_array().at(0).as_object().at("addrs").as_array().at(0).as_string(),
               two.host->addrs().front().text());
     EXPECT_TRUE(one.is_ill());
     EXPECT_TRUE(run_until(runtime, [&] { return one.known() == 1 && two.known() == 1; })) << "both miss each other";

@@ -54,9 +54,9 @@ void PacketFaults::learn(const base::EndpointId& peer, std::span<const base::Soc
             ++counters_.dropped_places;
 }
 
-std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Direction way, const Place& place, base::TimePoint now) {
+std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Direction direction, const Place& place, base::TimePoint now) {
     const base::EndpointId* peer = place.relayed != nullptr ? place.relayed : owners_.find(place.addr);
-    const FaultDirection other = way == Direction::in ? FaultDirection::out : FaultDirection::in;
+    const FaultDirection other = direction == Direction::in ? FaultDirection::out : FaultDirection::in;
     std::vector<Rule*> found;
     for (auto& [id, rule] : rules_) {
         const std::vector<base::EndpointId>& peers = rule.what.peers;
@@ -69,13 +69,13 @@ std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Direction way, const Pl
     return found;
 }
 
-std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rules, Direction way, const Place& place,
-                                                  base::TimePoint now) {
-    const FaultDirection own = way == Direction::in ? FaultDirection::in : FaultDirection::out;
+std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rules, Direction direction,
+                                                  const Place& place, base::TimePoint now) {
+    const FaultDirection own = direction == Direction::in ? FaultDirection::in : FaultDirection::out;
     base::Duration delay{};
     for (Rule* rule : rules) {
         const PacketRule& what = rule->what;
-        const bool is_stranger = way == Direction::in && place.relayed == nullptr && !has_flow(place.addr, now);
+        const bool is_stranger = direction == Direction::in && place.relayed == nullptr && !has_flow(place.addr, now);
         if (has_firewall(what) && is_stranger) return std::nullopt;
         if (what.direction != own && what.direction != FaultDirection::both) continue;
         if (what.loss > 0 && rule->rng.chance(what.loss)) return std::nullopt;
@@ -85,12 +85,12 @@ std::optional<base::Duration> PacketFaults::judge(const std::vector<Rule*>& rule
 }
 
 template <typename Batch, typename Sink>
-void PacketFaults::pass(Direction way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
+void PacketFaults::pass(Direction direction, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
                         const Sink& sink) {
     const Place place{batch.remote, relayed};
-    const std::vector<Rule*> rules = rules_for(way, place, now);
+    const std::vector<Rule*> rules = rules_for(direction, place, now);
     if (rules.empty()) return sink(batch);
-    const bool opens = way == Direction::out && relayed == nullptr &&
+    const bool opens = direction == Direction::out && relayed == nullptr &&
                        any_firewall(rules, [](const Rule* rule) -> const auto& { return rule->what; });
     const std::size_t segment = batch.segment_bytes == 0 ? batch.payload.size() : batch.segment_bytes;
     base::ByteView rest = batch.payload;
@@ -99,16 +99,16 @@ void PacketFaults::pass(Direction way, const Batch& batch, const base::EndpointI
         piece.payload = rest.first(std::min(segment, rest.size()));
         piece.segment_bytes = 0;
         rest = rest.subspan(piece.payload.size());
-        const auto delay = judge(rules, way, place, now);
+        const auto delay = judge(rules, direction, place, now);
         if (!delay) {
-            ++(way == Direction::in ? counters_.dropped_in : counters_.dropped_out);
+            ++(direction == Direction::in ? counters_.dropped_in : counters_.dropped_out);
             continue;
         }
         if (opens) note_flow(batch.remote, now);
         if (*delay == base::Duration::zero())
             sink(piece);
         else
-            keep({way, piece.local, piece.remote, piece.ecn, {piece.payload.begin(), piece.payload.end()}},
+            keep({direction, piece.local, piece.remote, piece.ecn, {piece.payload.begin(), piece.payload.end()}},
                  now + *delay);
     } while (!rest.empty());
 }
@@ -140,7 +140,7 @@ void PacketFaults::release(base::TimePoint now, const ReceiveSink& received, con
         due.insert(due.end(), waiting_.extract(it++));
     for (const auto& [until, late] : due) {
         waiting_bytes_ -= late.payload.size();
-        if (late.way == Direction::in)
+        if (late.direction == Direction::in)
             received({late.local, late.remote, late.ecn, late.payload, 0});
         else
             sent({late.local, late.remote, late.ecn, late.payload, 0});

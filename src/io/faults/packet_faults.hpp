@@ -59,8 +59,8 @@ struct PacketRule {
 struct PacketFaultCounters {
     std::uint64_t dropped_in = 0, dropped_out = 0;
     std::uint64_t delayed = 0;
-    std::uint64_t dropped_waiting = 0;  // Rule 6.
-    std::uint64_t dropped_places = 0;   // Addresses of peers, or flows, beyond what may be remembered.
+    std::uint64_t dropped_waiting = 0;
+    std::uint64_t dropped_places = 0;  // Addresses of peers, or flows, beyond what may be remembered.
     friend bool operator==(const PacketFaultCounters&, const PacketFaultCounters&) = default;
 };
 
@@ -107,17 +107,17 @@ private:
         const base::EndpointId* relayed = nullptr;
     };
     struct Late {
-        Direction way = Direction::in;
+        Direction direction = Direction::in;
         base::SocketAddr local, remote;
         quic::Ecn ecn = quic::Ecn::not_ect;
         base::Bytes payload;
     };
-    [[nodiscard]] std::vector<Rule*> rules_for(Direction way, const Place& place, base::TimePoint now);
+    [[nodiscard]] std::vector<Rule*> rules_for(Direction direction, const Place& place, base::TimePoint now);
     // Its delay; absent: it is lost.
-    std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Direction way, const Place& place,
+    std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Direction direction, const Place& place,
                                         base::TimePoint now);
     template <typename Batch, typename Sink>
-    void pass(Direction way, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
+    void pass(Direction direction, const Batch& batch, const base::EndpointId* relayed, base::TimePoint now,
               const Sink& sink);
     void keep(Late late, base::TimePoint until);
     void note_flow(const base::SocketAddr& to, base::TimePoint now);

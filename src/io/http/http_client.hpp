@@ -87,7 +87,7 @@ struct HttpRequestId {
 
 struct HttpClientCounters {
     std::uint64_t connections = 0;  // Opened so far.
-    std::uint64_t reconnects = 0;   // Rule 2.
+    std::uint64_t reconnects = 0;
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
@@ -104,7 +104,7 @@ public:
     using Done = std::function<void(HttpResult)>;
 
     HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options = {}, AddressFilter refuses = {});
-    // In place of rule 6: through this proxy, or directly.
+    // Overrides the environment: through this proxy, or directly.
     void set_proxy(std::optional<Proxy> proxy) { proxy_ = std::move(proxy); }
     // What waits is cancelled.
     ~HttpClient();
@@ -143,7 +143,7 @@ private:
     std::deque<Waiting> queue_;  // The first one is under way if `busy_`.
     std::deque<Waiting> refused_;
     bool busy_ = false;
-    bool again_ = false;  // Rule 2 was used for this request.
+    bool again_ = false;  // This request was repeated on a new connection.
     base::TimePoint deadline_;
     TaskId next_;
     bool scheduled_ = false;

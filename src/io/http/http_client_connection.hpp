@@ -44,7 +44,7 @@ public:
     void close();
 
     [[nodiscard]] bool open() const { return stream_.is_open(); }
-    // Whether the failed exchange was on a kept connection, of which nothing had been received: rule 2 of HttpClient.
+    // Whether the failed exchange was on a kept connection, of which nothing had been received.
     [[nodiscard]] bool failed_stale() const { return stale_; }
 
 private:

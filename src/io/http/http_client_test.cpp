@@ -105,7 +105,7 @@ TEST_F(HttpClientTest, ReplacesAConnectionThatTheServerDropped) {
     ASSERT_TRUE(run_until(runtime_, [&] { return !client.connected(); }));
     ASSERT_TRUE(ask(client).value());
     EXPECT_EQ(client.counters().reconnects, 0U);
-    // Rule 2: dropped at the moment of the request.
+    // Dropped at the moment of the request.
     server.hang_up();
     ASSERT_TRUE(ask(client).value());
     EXPECT_EQ(server.accepted(), 3U);

@@ -37,7 +37,6 @@ struct Proxy {
 
 // "[http://][user[:password]@]host[:port][/]". Errors name the variable and the rule.
 base::Result<Proxy> parse_proxy(std::string_view variable, std::string_view url);
-// Rule 2.
 bool is_exempt(std::string_view no_proxy, std::string_view host, std::uint16_t port);
 // `localhost`, a name below it, or a loopback address.
 bool is_loopback_host(std::string_view host);

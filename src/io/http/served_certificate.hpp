@@ -39,7 +39,7 @@ public:
 
     [[nodiscard]] const TlsIdentity& identity() const { return identity_; }
     [[nodiscard]] const CertificateValidity& validity() const { return validity_; }
-    // The text of rule 2; empty if all is well.
+    // What is wrong with the certificate; empty if all is well.
     [[nodiscard]] const std::string& problem() const { return problem_; }
     // Whether clients refuse it because of its dates.
     [[nodiscard]] bool is_invalid() const;

@@ -60,7 +60,7 @@ public:
     // The record's own target counts. Its time is filled in if it is zero.
     void write(telemetry::LogRecord record);
 
-    // Lines left out by rule 2, and lost by rule 4.
+    // Lines left out by the rate limit, and lost because they could not be written.
     [[nodiscard]] std::uint64_t suppressed() const { return suppressed_total_; }
     [[nodiscard]] std::uint64_t lost() const { return lost_total_; }
 

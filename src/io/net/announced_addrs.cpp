@@ -59,7 +59,7 @@ std::vector<SocketAddr> announced_addrs(std::span<const SocketAddr> sockets, std
         const bool useless = one.use == InterfaceUse::loopback && !was_asked;
         (useless ? loopback : found).push_back(one.addr);
     }
-    if (found.empty()) {  // Rules 3 and 4.
+    if (found.empty()) {
         const bool had_better = !std::all_of(before.begin(), before.end(), is_loopback);
         return had_better ? std::vector<SocketAddr>(before.begin(), before.end()) : loopback;
     }

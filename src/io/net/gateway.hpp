@@ -1,7 +1,7 @@
 #pragma once
 
-// The next hop of this machine's way to the internet, as the kernel would choose it now: with all its tables, rules and
-// metrics.
+// The next hop of this machine's route to the internet, as the kernel would choose it now: with all its tables, rules
+// and metrics.
 
 #include <optional>
 
@@ -9,7 +9,7 @@
 
 namespace grapevine::io {
 
-// For IPv4. Nothing if there is no such way, or if it leads through no router (a tunnel, a cable between two hosts).
+// For IPv4. Nothing if there is no such route, or if it leads through no router (a tunnel, a cable between two hosts).
 // Sends nothing.
 std::optional<paths::Gateway> default_gateway();
 

@@ -15,7 +15,7 @@ constexpr std::size_t kServedClientsMax = 4096;
 
 NodeRelays::NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                        std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
-                       RelayedPath way)
+                       RelayedPath relayed)
     : runtime_(runtime),
       key_(key),
       ledger_(ledger),
@@ -23,7 +23,7 @@ NodeRelays::NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::
       plan_(stack, configured, runtime.now()),
       trust_{std::move(configured), loopback},
       config_(std::move(config)),
-      way_(std::move(way)) {
+      relayed_(std::move(relayed)) {
     config_.default_token = [this] { return plan_.token(); };
 }
 
@@ -98,18 +98,18 @@ void NodeRelays::on_relayed(const RelayedBatch& batch) {
     datagram.ecn = batch.ecn;
     datagram.payload = batch.payload;
     datagram.segment_bytes = batch.segment_bytes;
-    way_.received(datagram);
-    way_.came();
+    relayed_.received(datagram);
+    relayed_.came();
 }
 
 void NodeRelays::on_reached_at(const std::vector<wire::RelayUrl>& relays) {
     plan_.on_reached_at(relays, runtime_.now());
-    way_.came();
+    relayed_.came();
 }
 
 void NodeRelays::on_discovery_at(const std::vector<base::SocketAddr>& addrs) {
     stack_.discover_address(addrs, runtime_.now());
-    way_.came();
+    relayed_.came();
 }
 
 // Its connections notice by themselves, and it may have another relay.

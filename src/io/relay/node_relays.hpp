@@ -34,7 +34,7 @@ public:
     // Runtime, ledger and stack outlive this object.
     NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
-               RelayedPath way);
+               RelayedPath relayed);
 
     // `bound`: where the node's sockets are. Errors: as RelayHost::start.
     base::Status serve(const std::vector<base::SocketAddr>& bound);
@@ -72,7 +72,7 @@ private:
     RelayTrust trust_;
     std::vector<wire::RelayUrl> candidates_;
     RelayLinksConfig config_;
-    RelayedPath way_;
+    RelayedPath relayed_;
     std::unique_ptr<RelayLinks> links_;
     std::unique_ptr<RelayHost> served_;
     std::vector<wire::RelayUrl> served_urls_;

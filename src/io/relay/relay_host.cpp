@@ -163,7 +163,6 @@ bool RelayHost::is_due(Advice& advice, std::uint64_t failures) const {
     return true;
 }
 
-// Rule 4.
 void RelayHost::advise() {
     const auto warn = [this](const std::string& text) {
         runtime_.log().write(LogLevel::warn, "io.relay", "%s", text.c_str());

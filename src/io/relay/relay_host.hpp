@@ -46,7 +46,7 @@ class DiscoveryHost;
 class RelayHost {
 public:
     static constexpr std::size_t kReadBytes = 256U * 1024U;
-    static constexpr std::size_t kDirectBytes = 16U * 1024U;  // Rule 2.
+    static constexpr std::size_t kDirectBytes = 16U * 1024U;
     static constexpr base::Duration kFilesInterval = std::chrono::seconds(1);
     static constexpr base::Duration kAdviceInterval = std::chrono::minutes(10);
     // Unsent bytes that the kernel takes for one client; the rest waits here, where it is limited for all together.
@@ -83,7 +83,7 @@ public:
 private:
     using Ref = relay::RelayClientRef;
     struct Socket;
-    struct Advice {  // Rule 4.
+    struct Advice {
         std::uint64_t failures = 0;
         std::optional<base::TimePoint> given_at;
     };

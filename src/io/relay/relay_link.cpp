@@ -261,7 +261,6 @@ void RelayLink::end() {
     set_state(RelayLinkState::idle);
 }
 
-// Rules 2 and 3.
 void RelayLink::note_failure(std::string why, base::Duration silence) {
     const bool is_attempt = state_ != RelayLinkState::connected;
     if (!is_attempt) {
@@ -282,7 +281,7 @@ void RelayLink::fail(std::string why, Failure failure, base::Duration silence) {
     note_failure(std::move(why), silence);
     // Not before: a relay that accepts us and ends at once is as bad as one that does not.
     if (state_ == RelayLinkState::connected && runtime_.now() - since_ >= kStableAfter) backoff_.reset();
-    if (!has_worked_ && !trust_.is_named(url_)) failure = Failure::refused;  // Rule 1.
+    if (!has_worked_ && !trust_.is_named(url_)) failure = Failure::refused;
     // The time that an attempt has taken counts as waiting.
     const base::TimePoint from = state_ == RelayLinkState::connected ? runtime_.now() : attempt_began_;
     disconnect();

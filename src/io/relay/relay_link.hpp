@@ -42,7 +42,7 @@ struct RelayLinksConfig {
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
     // TCP repeats its SYN after 1, 3 and 7 s. A new attempt finds a host that is back sooner than the last of these.
     base::Duration tcp_timeout = std::chrono::seconds(3);
-    base::Duration unreachable_after = std::chrono::seconds(7);  // Rule 2; longer than a restart of a service takes.
+    base::Duration unreachable_after = std::chrono::seconds(7);  // Longer than a restart of a service takes.
     base::Duration queued_for = std::chrono::seconds(3);         // Datagrams while there is no connection, as iroh.
     std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
     base::Duration idle_for = std::chrono::seconds(60);          // Then a connection that was made on demand ends.
@@ -50,7 +50,7 @@ struct RelayLinksConfig {
     telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
 };
 
-// Which relays are trusted (relay_links.hpp, rule 5).
+// Which relays are trusted.
 struct RelayTrust {
     std::vector<wire::RelayUrl> named;  // By the user of this node. The others are known from other nodes.
     enum class Loopback : std::uint8_t { refused, allowed };
@@ -171,7 +171,7 @@ private:
     const wire::RelayUrl url_;
     RelayLinkOwner& owner_;
     ClientStream stream_;
-    const std::optional<Proxy> proxy_;  // Rule 3.
+    const std::optional<Proxy> proxy_;
     CertificateWatch certificate_;
     RelayHealth health_;
     telemetry::Life life_;
@@ -187,7 +187,7 @@ private:
     std::string error_;
     std::string proxy_error_;  // Of the last attempt through the proxy.
     base::TimePoint attempt_began_;
-    std::optional<base::TimePoint> unreachable_at_;  // Rule 2; absent while the relay works.
+    std::optional<base::TimePoint> unreachable_at_;  // Absent while the relay works.
     bool is_overdue_ = false;                        // `unreachable_at_` has passed.
     bool has_worked_ = false;
     bool bypasses_proxy_ = false;  // In the next attempt.

@@ -177,7 +177,7 @@ void RelayLinks::update() {
     }
     choose();
     for (const auto& [url, link] : links_) {
-        const bool is_needed = !home_ || home_ == url || trust_.is_named(url);  // Rule 6.
+        const bool is_needed = !home_ || home_ == url || trust_.is_named(url);
         link->report_health(is_needed ? RelayHealth::Need::yes : RelayHealth::Need::no);
     }
     drop_links();
@@ -207,7 +207,7 @@ void RelayLinks::choose() {
     const relay::HomeChoice choice = relay::choose_home(views, home);
     for (std::size_t i = 0; i < candidates_.size(); ++i) {
         Candidate& candidate = candidates_[i];
-        const bool keep = std::ranges::count(choice.keep, i) > 0 || trust_.is_named(candidate.url);  // Rule 1.
+        const bool keep = std::ranges::count(choice.keep, i) > 0 || trust_.is_named(candidate.url);
         if (keep == candidate.kept) continue;
         RelayLink* link = keep ? find_or_make(candidate.url) : find(candidate.url);
         if (link == nullptr && keep) continue;  // Room is being made.
@@ -287,7 +287,7 @@ void RelayLinks::measure(Candidate& candidate) {
     const wire::RelayPlace place = wire::relay_place(candidate.url);
     candidate.probe = std::make_unique<HttpClient>(runtime_, probed_server(place, config_.ca_file), config_.resolver,
                                                    trust_.filter_for(candidate.url));
-    // By the way that its link takes. Without a link, that of HttpClient is a good guess.
+    // By the path that its link takes. Without a link, that of HttpClient is a good guess.
     if (const RelayLink* link = find(candidate.url)) candidate.probe->set_proxy(link->proxy());
     candidate.probe_began = runtime_.now();
     HttpRequest request;

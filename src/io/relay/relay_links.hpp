@@ -79,12 +79,12 @@ struct RelayRow {
 };
 
 struct RelayLinksCounters {
-    relay::RelayClientCounters traffic;    // Of all relays, also former ones.
-    std::uint64_t dropped_links_full = 0;  // Rule 3.
-    std::uint64_t dropped_refused = 0;     // Rule 5.
-    std::uint64_t tries_refused = 0;       // Rule 5: attempts to connect, or to measure.
+    relay::RelayClientCounters traffic;  // Of all relays, also former ones.
+    std::uint64_t dropped_links_full = 0;
+    std::uint64_t dropped_refused = 0;
+    std::uint64_t tries_refused = 0;  // Attempts to connect, or to measure.
     std::uint64_t home_changes = 0;
-    std::uint64_t candidates_ignored = 0;  // Beyond kCandidatesMax, or by rule 5.
+    std::uint64_t candidates_ignored = 0;  // Beyond kCandidatesMax, or not allowed.
 };
 
 class RelayLinks final : public RelayLinkOwner {
@@ -160,7 +160,7 @@ private:
     std::optional<wire::RelayUrl> home_;
     std::vector<wire::RelayUrl> reached_at_;
     std::optional<base::TimePoint> measure_next_;
-    bool crowded_ = false;          // Rule 3: a link is to make room.
+    bool crowded_ = false;          // A link is to make room.
     bool network_changed_ = false;  // Both are done by update(), because a link may be in the middle of a call.
     std::optional<TaskId> update_task_;
     std::optional<TaskId> flush_task_;

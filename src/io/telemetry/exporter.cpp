@@ -165,7 +165,7 @@ void Exporter::finish() {
     });
 }
 
-void Exporter::add_lane_figures(std::vector<stack::NamedCounter>& out) const {
+void Exporter::add_lane_counters(std::vector<stack::NamedCounter>& out) const {
     for (const ExportLane* lane : lanes_) {
         const ExportLaneCounters& counters = lane->counters();
         const std::string prefix = std::string("export.") + lane->name();
@@ -180,7 +180,7 @@ void Exporter::add_lane_figures(std::vector<stack::NamedCounter>& out) const {
 
 std::vector<stack::NamedCounter> Exporter::named_counters() const {
     std::vector<stack::NamedCounter> out;
-    add_lane_figures(out);
+    add_lane_counters(out);
     ExportLaneCounters sum;
     std::uint64_t held = 0;
     for (const ExportLane* lane : lanes_) {

@@ -49,7 +49,7 @@ public:
 
     // Something may have been recorded: starts the batch timer if it does not run. Cheap; called once a turn.
     void poke();
-    // Rule 4. `done` is called once, in a later turn.
+    // `done` is called once, in a later turn.
     void stop(base::Duration limit, std::function<void()> done);
 
     // For each signal that is exported, N of spans, logs and points: "export.N_sent", "export.N_dropped_refused",
@@ -71,7 +71,7 @@ private:
     ExportBatch take_metrics();
     void on_records_flushed();
     void finish();
-    void add_lane_figures(std::vector<stack::NamedCounter>& out) const;
+    void add_lane_counters(std::vector<stack::NamedCounter>& out) const;
 
     Runtime& runtime_;
     const ExportConfig config_;

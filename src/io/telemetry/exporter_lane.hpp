@@ -43,11 +43,11 @@ struct ExportLaneCounters {
     std::uint64_t failed_status = 0, failed_timeout = 0, failed_transport = 0;
     std::uint64_t retries = 0;
     // Items lost, by cause.
-    std::uint64_t dropped_refused = 0;     // The receiver answered that it does not want them.
-    std::uint64_t dropped_rejected = 0;    // Of an accepted batch, by partial success.
-    std::uint64_t dropped_expired = 0;     // Rule 3.
-    std::uint64_t dropped_stopping = 0;    // Could not be delivered at the end.
-    std::uint64_t dropped_superseded = 0;  // Rule 4.
+    std::uint64_t dropped_refused = 0;   // The receiver answered that it does not want them.
+    std::uint64_t dropped_rejected = 0;  // Of an accepted batch, by partial success.
+    std::uint64_t dropped_expired = 0;
+    std::uint64_t dropped_stopping = 0;  // Could not be delivered at the end.
+    std::uint64_t dropped_superseded = 0;
 };
 
 class ExportLane {
@@ -77,7 +77,7 @@ public:
     ExportLane& operator=(const ExportLane&) = delete;
 
     void poke();
-    // Rule 6. `done` is called once, in this turn or a later one.
+    // `done` is called once, in this turn or a later one.
     void flush(std::function<void()> done);
     // Ends a flush at once, without calling back.
     void abandon();

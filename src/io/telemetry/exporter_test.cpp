@@ -95,10 +95,10 @@ protected:
         recorder_.log(std::move(record));
         exporter_->poke();
     }
-    std::uint64_t figure(const std::string& name) {
-        for (const stack::NamedCounter& figure : exporter_->named_counters())
-            if (figure.name == "export." + name) return figure.value;
-        ADD_FAILURE() << "no figure " << name;
+    std::uint64_t counter(const std::string& name) {
+        for (const stack::NamedCounter& counter : exporter_->named_counters())
+            if (counter.name == "export." + name) return counter.value;
+        ADD_FAILURE() << "no counter " << name;
         return 0;
     }
     bool until(const std::function<bool()>& condition) { return run_until(runtime_, condition); }
@@ -130,7 +130,7 @@ TEST_F(ExporterTest, WhatIsRecordedArrives) {
     start(everything(server.port()));
     record_spans(3);
     record_log("hello");
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 3 && figure("logs_sent") == 1; }));
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 3 && counter("logs_sent") == 1; }));
     EXPECT_EQ(server.accepted(), 1U) << "one connection for all";
     const ServedRequest& request = server.requests().front();
     EXPECT_EQ(request.method, "POST");
@@ -151,7 +151,7 @@ TEST_F(ExporterTest, BatchesAreBoundedAndAFullOneDoesNotWait) {
     config.span_batch_max = 10;
     start(config);
     record_spans(25);
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 20; }));
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 20; }));
     EXPECT_EQ(server.requests().size(), 2U);
     EXPECT_EQ(recorder_.spans_waiting(), 5U);
 }
@@ -163,14 +163,14 @@ TEST_F(ExporterTest, GzipAndHeadersAreSent) {
     config.traces.headers = {{"api-key", "secret"}};
     start(config);
     record_spans(100);
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 100; }));
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 100; }));
     const ServedRequest& request = server.requests().front();
     EXPECT_EQ(request.headers.at("content-encoding"), "gzip");
     EXPECT_EQ(request.headers.at("api-key"), "secret");
     const std::string body = gunzip(request.body);
     EXPECT_GT(body.size(), 2 * request.body.size());
     EXPECT_EQ(otlp::decode_traces(body)->rows.size(), 100U);
-    EXPECT_EQ(figure("bytes_sent"), request.body.size());
+    EXPECT_EQ(counter("bytes_sent"), request.body.size());
 }
 
 TEST_F(ExporterTest, ABatchSurvivesAShortOutage) {
@@ -180,9 +180,9 @@ TEST_F(ExporterTest, ABatchSurvivesAShortOutage) {
     });
     start(traces_only(server.port()));
     record_spans(5);
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 5; }));
-    EXPECT_EQ(figure("retries"), 1U);
-    EXPECT_EQ(figure("failed_status"), 1U);
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 5; }));
+    EXPECT_EQ(counter("retries"), 1U);
+    EXPECT_EQ(counter("failed_status"), 1U);
     EXPECT_EQ(server.requests()[0].body, server.requests()[1].body);
 }
 
@@ -195,7 +195,7 @@ TEST_F(ExporterTest, RetryAfterIsHonoured) {
     });
     start(traces_only(server.port()));
     record_spans(1);
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 1; }));
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 1; }));
     EXPECT_GE(served - refused, seconds(2));
 }
 
@@ -204,9 +204,9 @@ TEST_F(ExporterTest, RefusedBatchesAreDroppedAndCounted) {
         TestHttpServer server(runtime_, [&](const ServedRequest&) { return ServedAnswer{http_answer(status)}; });
         start(traces_only(server.port()));
         record_spans(4);
-        ASSERT_TRUE(until([&] { return figure("spans_dropped_refused") == 4; })) << status;
-        EXPECT_EQ(figure("batches_held"), 0U);
-        EXPECT_EQ(figure("retries"), 0U);
+        ASSERT_TRUE(until([&] { return counter("spans_dropped_refused") == 4; })) << status;
+        EXPECT_EQ(counter("batches_held"), 0U);
+        EXPECT_EQ(counter("retries"), 0U);
         exporter_.reset();
     }
 }
@@ -217,9 +217,9 @@ TEST_F(ExporterTest, PartialSuccessIsCounted) {
     });
     start(traces_only(server.port()));
     record_spans(5);
-    ASSERT_TRUE(until([&] { return figure("batches_sent") == 1; }));
-    EXPECT_EQ(figure("spans_sent"), 2U);
-    EXPECT_EQ(figure("spans_dropped_rejected"), 3U);
+    ASSERT_TRUE(until([&] { return counter("batches_sent") == 1; }));
+    EXPECT_EQ(counter("spans_sent"), 2U);
+    EXPECT_EQ(counter("spans_dropped_rejected"), 3U);
 }
 
 TEST_F(ExporterTest, GarbageAndClosedConnectionsAreTriedAgain) {
@@ -231,8 +231,8 @@ TEST_F(ExporterTest, GarbageAndClosedConnectionsAreTriedAgain) {
     });
     start(traces_only(server.port()));
     record_spans(1);
-    ASSERT_TRUE(until([&] { return figure("spans_sent") == 1; }));
-    EXPECT_EQ(figure("failed_transport"), 1U);
+    ASSERT_TRUE(until([&] { return counter("spans_sent") == 1; }));
+    EXPECT_EQ(counter("failed_transport"), 1U);
 }
 
 TEST_F(ExporterTest, MetricsGoOnceAPeriod) {
@@ -240,7 +240,7 @@ TEST_F(ExporterTest, MetricsGoOnceAPeriod) {
     ExportConfig config = everything(server.port());
     config.metric_interval = milliseconds(50);
     start(config);
-    ASSERT_TRUE(until([&] { return figure("points_sent") >= 3; }));
+    ASSERT_TRUE(until([&] { return counter("points_sent") >= 3; }));
     EXPECT_EQ(otlp::decode_metrics(server.requests().front().body)->rows.front().metric, "test.count");
 }
 
@@ -255,9 +255,9 @@ TEST_F(ExporterTest, StopSendsWhatWaitsAndThenTheLastMetrics) {
     ASSERT_TRUE(server.requests().empty());
     record_spans(14);
     stop(seconds(60));
-    EXPECT_EQ(figure("spans_sent"), 23U);
-    EXPECT_EQ(figure("logs_sent"), 1U);
-    EXPECT_EQ(figure("points_sent"), 1U);
+    EXPECT_EQ(counter("spans_sent"), 23U);
+    EXPECT_EQ(counter("logs_sent"), 1U);
+    EXPECT_EQ(counter("points_sent"), 1U);
     EXPECT_EQ(server.requests().back().path, "/v1/metrics");
     EXPECT_EQ(collected_, 1);
 }
@@ -272,7 +272,7 @@ TEST_F(ExporterTest, StopSendsMetricsAnewThatWereUnderWay) {
     ASSERT_TRUE(until([&] { return served(server, "/v1/metrics") == 1; }));
     stop(seconds(5));
     EXPECT_EQ(served(server, "/v1/metrics"), 2U);
-    EXPECT_EQ(figure("points_sent"), 2U);
+    EXPECT_EQ(counter("points_sent"), 2U);
 }
 
 TEST_F(ExporterTest, StopRidesOutAShortOverload) {
@@ -285,7 +285,7 @@ TEST_F(ExporterTest, StopRidesOutAShortOverload) {
     start(config);
     record_spans(2);
     stop(seconds(5));
-    EXPECT_EQ(figure("spans_sent"), 2U);
+    EXPECT_EQ(counter("spans_sent"), 2U);
 }
 
 TEST_F(ExporterTest, StopEndsInTimeWhateverTheReceiverDoes) {
@@ -308,9 +308,9 @@ TEST_F(ExporterTest, StopEndsInTimeWhateverTheReceiverDoes) {
         record_spans(20);
         SCOPED_TRACE(what);
         stop(milliseconds(300));
-        EXPECT_EQ(figure("spans_sent"), 0U) << what;
-        EXPECT_EQ(figure("spans_dropped_stopping") + figure("spans_dropped_refused"), 40U) << what;
-        EXPECT_EQ(figure("batches_held"), 0U) << what;
+        EXPECT_EQ(counter("spans_sent"), 0U) << what;
+        EXPECT_EQ(counter("spans_dropped_stopping") + counter("spans_dropped_refused"), 40U) << what;
+        EXPECT_EQ(counter("batches_held"), 0U) << what;
         exporter_.reset();
         (void)recorder_.take_spans(1000);
         (void)recorder_.take_logs(1000);
@@ -320,9 +320,9 @@ TEST_F(ExporterTest, StopEndsInTimeWhateverTheReceiverDoes) {
 TEST_F(ExporterTest, StopDoesNotWaitForAnAbsentReceiver) {
     start(everything(closed_port()));
     record_spans(20);
-    ASSERT_TRUE(until([&] { return figure("failed_transport") > 0; }));
+    ASSERT_TRUE(until([&] { return counter("failed_transport") > 0; }));
     stop(seconds(60));
-    EXPECT_EQ(figure("spans_dropped_stopping"), 20U);
+    EXPECT_EQ(counter("spans_dropped_stopping"), 20U);
 }
 
 TEST_F(ExporterTest, AnUnresolvableNameIsAnErrorLikeAnyOther) {
@@ -330,11 +330,11 @@ TEST_F(ExporterTest, AnUnresolvableNameIsAnErrorLikeAnyOther) {
     config.traces.host = "no.such.host.invalid";
     start(config);
     record_spans(1);
-    ASSERT_TRUE(until([&] { return figure("failed_timeout") + figure("failed_transport") > 0; }));
+    ASSERT_TRUE(until([&] { return counter("failed_timeout") + counter("failed_transport") > 0; }));
     stop(milliseconds(300));
 }
 
-// Rule 1: what a receiver that swallows everything can hold of us is one batch a signal.
+// What a receiver that swallows everything can hold of us is one batch a signal.
 TEST_F(ExporterTest, ABlackHoleHoldsOneBatch) {
     TestHttpServer server(runtime_, [](const ServedRequest&) { return ServedAnswer{"", Then::keep, seconds(3600)}; });
     ExportConfig config = traces_only(server.port());
@@ -343,8 +343,8 @@ TEST_F(ExporterTest, ABlackHoleHoldsOneBatch) {
     start(config);
     for (int batch = 0; batch < 1000; ++batch) {
         record_spans(10);
-        ASSERT_TRUE(batch % 100 != 0 || until([&] { return figure("batches_held") == 1; }));
-        ASSERT_LE(figure("batches_held"), 1U);
+        ASSERT_TRUE(batch % 100 != 0 || until([&] { return counter("batches_held") == 1; }));
+        ASSERT_LE(counter("batches_held"), 1U);
     }
     ASSERT_TRUE(until([&] { return !server.requests().empty(); }));
     EXPECT_EQ(recorder_.spans_waiting(), recorder_.config().spans_max);

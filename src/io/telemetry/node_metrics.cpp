@@ -30,10 +30,10 @@ void add_health(std::vector<telemetry::Metric>& all, const telemetry::HealthBoar
 
 std::vector<telemetry::Metric> collect_metrics(const Host& host, const NodeTelemetry& telemetry) {
     std::vector<telemetry::Metric> all = host.stack().metrics(host.now());
-    std::vector<stack::NamedCounter> figures = host.own_figures();
-    for (auto& figure : telemetry.named_counters())
-        figures.push_back(std::move(figure));
-    for (telemetry::Metric& metric : telemetry::metrics_of(figures))
+    std::vector<stack::NamedCounter> counters = host.own_counters();
+    for (auto& counter : telemetry.named_counters())
+        counters.push_back(std::move(counter));
+    for (telemetry::Metric& metric : telemetry::metrics_of(counters))
         for (telemetry::Point& point : metric.points)
             telemetry::add_point(all, *metric.spec, std::move(point));
     add_health(all, host.health());

@@ -72,8 +72,8 @@ std::vector<stack::NamedCounter> NodeTelemetry::named_counters() const {
         {"telemetry.logs_waiting", recorder_.logs_waiting()}, {"telemetry.bytes_waiting", recorder_.bytes_waiting()},
     };
     if (exporter_)
-        for (auto& figure : exporter_->named_counters())
-            all.push_back(std::move(figure));
+        for (auto& counter : exporter_->named_counters())
+            all.push_back(std::move(counter));
     return all;
 }
 

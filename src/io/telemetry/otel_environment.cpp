@@ -306,7 +306,6 @@ void VariableReader::expect(const char* name, std::initializer_list<std::string_
     if (std::find(fine.begin(), fine.end(), value) == fine.end()) warn(*variable, rule);
 }
 
-// Rule 6.
 void VariableReader::read_unsupported() {
     expect("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", {"cumulative"}, "only cumulative is supported");
     expect("OTEL_EXPORTER_OTLP_METRICS_DEFAULT_HISTOGRAM_AGGREGATION", {"explicit_bucket_histogram"},

@@ -69,7 +69,7 @@ struct ExportConfig {
 
 struct OtelEnvironment {
     ExportConfig config;
-    std::vector<std::string> warnings;  // One line each, naming the variable, its value (rule 5) and the rule.
+    std::vector<std::string> warnings;  // One line each, naming the variable, its value and the rule.
 };
 
 // Nothing is exported unless somebody asks: by an endpoint (OTEL_EXPORTER_OTLP_ENDPOINT or a signal's own), or by

@@ -348,23 +348,24 @@ std::vector<base::EndpointId> Admission::members_by(const base::EndpointId& auth
     return members;
 }
 
-void Admission::add_counters(std::vector<node::NamedCounter>& figures) const {
-    figures.push_back({"mesh.revocations_received", lists_received_});
+void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
+    counters.push_back({"mesh.revocations_received", lists_received_});
     const auto& keeper = state_.gatekeeper().counters();
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
         const auto cause = static_cast<admission::Cause>(i);
-        figures.push_back({"admission.denied." + std::string(admission::name(cause)), keeper.denied[i]});
+        counters.push_back({"admission.denied." + std::string(admission::name(cause)), keeper.denied[i]});
     }
     for (std::size_t i = 0; i < admission::kListRefusals; ++i) {
         const auto refusal = static_cast<admission::ListRefusal>(i);
-        figures.push_back({"admission.list_refused." + std::string(admission::name(refusal)), keeper.lists_refused[i]});
+        counters.push_back(
+            {"admission.list_refused." + std::string(admission::name(refusal)), keeper.lists_refused[i]});
     }
     const auto& own = state_.counters();
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
         const auto cause = static_cast<admission::Cause>(i);
-        figures.push_back({"admission.foreign_denied." + std::string(admission::name(cause)), own.foreign_denied[i]});
+        counters.push_back({"admission.foreign_denied." + std::string(admission::name(cause)), own.foreign_denied[i]});
     }
-    node::append(figures, "admission.",
+    node::append(counters, "admission.",
                  {{"granted", keeper.granted},
                   {"lists_accepted", keeper.lists_accepted},
                   {"revoked", keeper.revoked},

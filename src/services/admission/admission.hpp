@@ -75,7 +75,7 @@ public:
                               base::ByteView ticket) override {
         return present().speaker(signer, mesh, authority, ticket);
     }
-    fabric::Admission member(const wire::Statement& digest, const base::EndpointId& authority) override {
+    fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override {
         return present().member(digest, authority);
     }
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const override {
@@ -94,7 +94,7 @@ private:
     void on_start() override { state_.start(kernel_.now(), wanted_); }
     void on_deadline(base::Now now, node::Work&) override { state_.on_deadline(now, wanted_); }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return state_.next_deadline(); }
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
     void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
     void on_refused(const base::EndpointId& peer, std::string_view text) override;

@@ -59,7 +59,6 @@ void MeshAdmission::start(base::TimePoint now, admission::Effects& out) {
     first_.clear();
 }
 
-// Rule 7.
 base::WallTime MeshAdmission::wall(base::TimePoint now) const {
     if (wall_) return wall_(now);
     const auto since = std::chrono::duration_cast<std::chrono::milliseconds>(now - started_.value_or(now)).count();
@@ -125,7 +124,6 @@ base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const st
     return base::fail(base::ErrorCode::denied, std::string(admission::kDenialText));
 }
 
-// Rule 8.
 base::Bytes MeshAdmission::ticket_for(const base::EndpointId& peer, Entry entry) const {
     if (entry == Entry::present) return own_ticket();
     const std::string* mesh = mesh_of(peer);
@@ -155,17 +153,16 @@ bool MeshAdmission::admits(const base::EndpointId& author, const wire::Digest& d
     return std::holds_alternative<admission::Grant>(verdict);
 }
 
-// Rule 9.
 fabric::Admission MeshAdmission::speaker(const base::EndpointId& signer, std::string_view mesh,
                                          const base::EndpointId& authority, base::ByteView ticket) {
     if (mesh == mesh_ && !gatekeeper_.trusts(authority)) return fabric::Admission::refused;
     return judge_foreign(mesh, authority, {signer, admission::Use::member, node::kGatewayType, ticket});
 }
 
-fabric::Admission MeshAdmission::member(const wire::Statement& statement, const base::EndpointId& authority) {
-    const auto* digest = std::get_if<wire::Digest>(&statement.claim);
+fabric::Admission MeshAdmission::member(const wire::SignedMessage& signed_message, const base::EndpointId& authority) {
+    const auto* digest = std::get_if<wire::Digest>(&signed_message.claim);
     if (digest == nullptr) return fabric::Admission::refused;
-    return admits_foreign(statement.signer, *digest, authority);
+    return admits_foreign(signed_message.signer, *digest, authority);
 }
 
 fabric::Admission MeshAdmission::admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
@@ -193,7 +190,7 @@ bool MeshAdmission::admits_author(const base::EndpointId& author, std::string_vi
                                   Entry entry, base::TimePoint now) {
     if (is_member(author)) return true;
     const auto verdict = gatekeeper_.judge({author, admission::Use::member, type, ticket}, now, wall(now));
-    release_unused(author, entry);  // Rule 5.
+    release_unused(author, entry);
     return std::holds_alternative<admission::Grant>(verdict);
 }
 

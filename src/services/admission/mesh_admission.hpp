@@ -30,9 +30,9 @@
 //     new one as well; every node gets a ticket of the new one, which it shows from then on; every node distrusts the
 //     old one. After the first step each node admits whoever has a ticket of either, so that nobody is put out in
 //     between.
-// 11. Rule 3 holds for the application's topics, too. Its protocols are for members, and for visitors while they have a
-//     session. A relay that the node serves is for whoever shows a ticket. Only what AdmissionConfig::open names, and
-//     the backbone of a gateway, is open to strangers.
+// 11. The application's topics are for the admitted, too. Its protocols are for members, and for visitors while they
+//     have a session. A relay that the node serves is for whoever shows a ticket. Only what AdmissionConfig::open
+//     names, and the backbone of a gateway, is open to strangers.
 
 #include <array>
 #include <cstddef>
@@ -85,7 +85,7 @@ public:
     [[nodiscard]] bool closed() const { return gatekeeper_.closed(); }
     // What this node shows in its own mesh. Empty: nothing.
     [[nodiscard]] const base::Bytes& own_ticket() const { return gatekeeper_.policy().own_ticket; }
-    // Rule 8. Null: the peer is not known to be of another mesh.
+    // Null: the peer is not known to be of another mesh.
     void learn_mesh(const base::EndpointId& peer, std::string_view mesh);
     [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const;
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer, Entry entry) const;
@@ -93,20 +93,19 @@ public:
     // A ticket for another mesh. Errors: it is not this node's, has expired, or there are kVisitsMax.
     base::Status set_visit(const wire::SignedTicket& ticket, base::TimePoint now);
 
-    // Rules 1 and 2.
     [[nodiscard]] node::Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller,
                                         base::TimePoint now);
     // directory::Admission.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
-    // Whether the author of a statement is a member, or would be by this ticket. `entry`: whether it has one.
+    // Whether the author of a signed message is a member, or would be by this ticket. `entry`: whether it has one.
     [[nodiscard]] bool admits_author(const base::EndpointId& author, std::string_view type, base::ByteView ticket,
                                      Entry entry, base::TimePoint now);
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
     // For other meshes. Tickets are judged at the time of the last at().
     fabric::Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
                               base::ByteView ticket) override;
-    fabric::Admission member(const wire::Statement& digest, const base::EndpointId& authority) override;
-    // The same of a digest that is not signed on its own: its statement was.
+    fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override;
+    // The same of a digest that is not signed on its own: its signed message was.
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                      const base::EndpointId& authority);
     // By its grant: a member, or a visitor. In an open mesh everybody is.
@@ -115,12 +114,11 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const;
     void at(base::TimePoint now) { now_ = now; }
 
-    // Rule 11. `name`: an ALPN, or a topic in hex.
+    // `name`: an ALPN, or a topic in hex.
     [[nodiscard]] bool is_open(std::string_view name) const;
     [[nodiscard]] base::Status examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                              base::TimePoint now);
 
-    // Rule 3.
     struct Held {
         base::TopicId topic;
         wire::TopicMessage message;
@@ -138,7 +136,6 @@ public:
     void count_failed() { ++counters_.introductions_failed; }
     void count_put_out() { ++counters_.put_out; }
 
-    // Rule 5.
     void session_began(const base::EndpointId& peer, node::PeerRole standing);
     void session_ended(const base::EndpointId& peer, node::PeerRole standing);
     void release_unused(const base::EndpointId& peer, Entry entry);

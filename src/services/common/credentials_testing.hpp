@@ -21,7 +21,7 @@ public:
                               base::ByteView) override {
         return fabric::Admission::admitted;
     }
-    fabric::Admission member(const wire::Statement&, const base::EndpointId&) override {
+    fabric::Admission member(const wire::SignedMessage&, const base::EndpointId&) override {
         return fabric::Admission::admitted;
     }
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view) const override { return {}; }

@@ -107,47 +107,47 @@ void DeliverySpans::late(delivery::HandleId handle) {
 }
 
 // A child of the message that waits for the answer, if that is told.
-void DeliverySpans::asked(fabric::QuestionId question, std::string_view name, base::TimePoint now) {
-    if (!wants(spans::kResolve) || questions_.size() >= kOpenMax) return;
+void DeliverySpans::asked(fabric::QueryId query, std::string_view name, base::TimePoint now) {
+    if (!wants(spans::kResolve) || queries_.size() >= kOpenMax) return;
     const telemetry::OpenSpan* cause = nullptr;
     for (const auto& [sequence, message] : messages_)
         if (cause == nullptr && message.name == name) cause = &message.span;
     if (cause == nullptr && !may_begin(now)) return;
-    Named& named = questions_[question];
+    Named& named = queries_[query];
     named = {std::string(name),
              cause != nullptr ? recorder_->begin(spans::kResolve, *cause) : recorder_->begin(spans::kResolve)};
     named.span.set("name", name);
 }
 
 void DeliverySpans::done(const fabric::Done& done) {
-    const auto it = questions_.find(done.question);
-    if (it == questions_.end()) return;
+    const auto it = queries_.find(done.query);
+    if (it == queries_.end()) return;
     it->second.span.set("verdict", fabric::name(done.outcome.verdict))
         .set("origin", fabric::name(done.outcome.origin))
         .set("candidates", static_cast<std::int64_t>(done.outcome.candidates.size()));
-    end(questions_, done.question,
+    end(queries_, done.query,
         done.outcome.verdict == fabric::LookupStatus::found ? std::string_view() : fabric::name(done.outcome.verdict));
 }
 
 base::TraceContext DeliverySpans::asking(std::string_view name) const {
-    for (const auto& [question, named] : questions_)
+    for (const auto& [query, named] : queries_)
         if (named.name == name) return recorder_->outgoing(named.span);
     for (const auto& [ref, named] : answers_)
         if (named.name == name) return recorder_->outgoing(named.span);
     return {};
 }
 
-void DeliverySpans::question_came(const base::EndpointId& peer, fabric::AskRef ref, const wire::Resolve& question,
-                                  base::TimePoint now) {
-    if (!question.context.is_valid() || !wants(spans::kResolveAnswered) || answers_.size() >= kOpenMax) return;
-    const auto offset = tracer_.offset_of(peer, question.context, now);
+void DeliverySpans::query_came(const base::EndpointId& peer, fabric::AskRef ref, const wire::Resolve& query,
+                               base::TimePoint now) {
+    if (!query.context.is_valid() || !wants(spans::kResolveAnswered) || answers_.size() >= kOpenMax) return;
+    const auto offset = tracer_.offset_of(peer, query.context, now);
     Named& named = answers_[ref];
-    named = {question.name, recorder_->begin_remote(spans::kResolveAnswered, question.context, offset)};
-    named.span.set("name", question.name).set("hops", static_cast<std::int64_t>(question.hops));
+    named = {query.name, recorder_->begin_remote(spans::kResolveAnswered, query.context, offset)};
+    named.span.set("name", query.name).set("hops", static_cast<std::int64_t>(query.hops));
     tracer_.describe(named.span, peer);
 }
 
-void DeliverySpans::question_answered(fabric::AskRef ref, wire::Resolved& answer) {
+void DeliverySpans::query_answered(fabric::AskRef ref, wire::Resolved& answer) {
     const auto it = answers_.find(ref);
     if (it == answers_.end()) return;
     it->second.span.set("verdict", wire::name(answer.code))
@@ -191,7 +191,7 @@ void DeliverySpans::end_all(std::string_view why) {
     };
     end_each(messages_);
     end_each(handles_);
-    end_each(questions_);
+    end_each(queries_);
     end_each(answers_);
     end_each(fetches_);
 }

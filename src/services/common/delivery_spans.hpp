@@ -1,12 +1,12 @@
 #pragma once
 
-// Tells of messages and of questions where somebody is, as spans: one trace from who sends through whoever was asked to
+// Tells of messages and of queries where somebody is, as spans: one trace from who sends through whoever was asked to
 // the handler, and back.
 //
 // Rules
 //  1. mesh.deliver lasts from a message's submission to its outcome; its context travels with the message. mesh.handle,
 //     its child at the other end, lasts from the hand-over to the answer, whose context is linked here.
-//  2. mesh.resolve lasts from a question to its outcome; it is a child of the message that waits for the answer. Who is
+//  2. mesh.resolve lasts from a query to its outcome; it is a child of the message that waits for the answer. Who is
 //     asked answers within mesh.resolve.answer, and whom it asks in its turn is part of that.
 //  3. A node may send ten thousand messages a second: no more of them begin a trace than kBegun says, so that tracing
 //     costs nothing where it matters. At the other ends only what carries a context is told. Spans that are open are
@@ -29,7 +29,7 @@
 #include "base/token_bucket.hpp"
 #include "delivery/delivery_types.hpp"
 #include "delivery/publication_types.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 #include "node/tracer.hpp"
 #include "telemetry/recorder.hpp"
 #include "wire/resolve.hpp"
@@ -50,7 +50,7 @@ public:
     DeliverySpans(const DeliverySpans&) = delete;
     DeliverySpans& operator=(const DeliverySpans&) = delete;
 
-    // Rule 1, the sender. submitting() gives the message its context; then comes submitted() or refused().
+    // The sender. submitting() gives the message its context; then comes submitted() or refused().
     void submitting(delivery::Submission& submission, base::TimePoint now);
     void submitted(delivery::MessageSequence message);
     void refused(delivery::SubmitRefusal why);
@@ -61,18 +61,17 @@ public:
     void answering(delivery::HandleId handle, delivery::Answer& answer);
     void late(delivery::HandleId handle);
 
-    // Rule 2, who asks: for a message, or by itself.
-    void asked(fabric::QuestionId question, std::string_view name, base::TimePoint now);
+    // Who looks a name up: for a message, or by itself.
+    void asked(fabric::QueryId query, std::string_view name, base::TimePoint now);
     void done(const fabric::Done& done);
-    // The context for a question that goes to a gateway.
+    // The context for a query that goes to a gateway.
     [[nodiscard]] base::TraceContext asking(std::string_view name) const;
     // Who is asked.
-    void question_came(const base::EndpointId& peer, fabric::AskRef ref, const wire::Resolve& question,
-                       base::TimePoint now);
-    void question_answered(fabric::AskRef ref, wire::Resolved& answer);
+    void query_came(const base::EndpointId& peer, fabric::AskRef ref, const wire::Resolve& query, base::TimePoint now);
+    void query_answered(fabric::AskRef ref, wire::Resolved& answer);
     void asker_gone(fabric::AskRef ref);
 
-    // Rule 4. The context for the announcement; and the receiver's side, with nothing wrong or what was.
+    // The context for the announcement; and the receiver's side, with nothing wrong or what was.
     base::TraceContext published(const delivery::Announcement& what, base::TimePoint now);
     void announced(const delivery::Announcement& what, const base::TraceContext& context, base::TimePoint now);
     void fetched(const delivery::Announcement& what, std::string_view error);
@@ -99,7 +98,7 @@ private:
     std::optional<Named> submitting_;
     std::map<delivery::MessageSequence, Named> messages_;
     std::map<delivery::HandleId, Named> handles_;
-    std::map<fabric::QuestionId, Named> questions_;
+    std::map<fabric::QueryId, Named> queries_;
     std::map<fabric::AskRef, Named> answers_;
     std::map<delivery::Announcement, Named> fetches_;
 };

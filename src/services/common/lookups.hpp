@@ -7,7 +7,7 @@
 
 #include "base/ids.hpp"
 #include "fabric/backbone.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 
 namespace grapevine::services {
 

@@ -75,7 +75,6 @@ void ByteStreams::open(const base::EndpointId& peer, std::optional<quic::Connect
     (void)transport_.write(*stream, wire::encode(frame));
 }
 
-// Rule 2.
 void ByteStreams::on_finished(delivery::MessageSequence message, delivery::Ending ending, DeliveryEffects& out) {
     const auto it = find(ref_of(message));
     if (it == carriers_.end()) return;
@@ -241,7 +240,7 @@ void ByteStreams::on_stream_data(const quic::StreamData& event, base::TimePoint 
     if (carrier.side == StreamSide::ours) return read_answer(it, out);
     if (carrier.state == State::asked && (event.fin || !event.data.empty()))
         return violate(it, "a stream went on before it was taken", out);
-    read_question(it, now, out);
+    read_query(it, now, out);
 }
 
 void ByteStreams::pass_on(Carrier& carrier, base::Bytes data, DeliveryEffects& out) {
@@ -249,8 +248,7 @@ void ByteStreams::pass_on(Carrier& carrier, base::Bytes data, DeliveryEffects& o
     out.emplace_back(ByteStreamEvent(StreamBytes{*carrier.ref, std::move(data), carrier.fin_in}));
 }
 
-// Rules 1 and 5.
-void ByteStreams::read_question(Carriers::iterator it, base::TimePoint now, DeliveryEffects& out) {
+void ByteStreams::read_query(Carriers::iterator it, base::TimePoint now, DeliveryEffects& out) {
     Carrier& carrier = it->second;
     auto frame = next_frame(carrier);
     if (!frame) return violate(it, frame.error().message, out);
@@ -340,7 +338,6 @@ void ByteStreams::on_session_end(quic::ConnectionRef connection, DeliveryEffects
     forget_session(connection, [&](auto it) { end(it, StreamEnding::lost, 0, out); });
 }
 
-// Rule 6.
 void ByteStreams::on_deadline(base::TimePoint now, DeliveryEffects& out) {
     end_late(now, [&](auto it) { end(it, StreamEnding::reset_here, 0, out); });
 }

@@ -44,7 +44,7 @@ struct ByteStreamCounters : StreamFaults {
     std::uint64_t opened = 0, accepted = 0;  // By us, by peers.
     std::uint64_t finished = 0, reset = 0, lost = 0;
     std::uint64_t busy_peer = 0, busy_all = 0,
-                  no_credit = 0;  // Rule 5; and where the peer allows no more QUIC streams.
+                  no_credit = 0;  // Also where the peer allows no more QUIC streams.
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
@@ -116,7 +116,7 @@ private:
     using Carrier = ByteStreamCarrier;
 
     [[nodiscard]] Carriers::iterator find(const ByteStreamRef& stream);
-    void read_question(Carriers::iterator it, base::TimePoint now, DeliveryEffects& out);
+    void read_query(Carriers::iterator it, base::TimePoint now, DeliveryEffects& out);
     void read_answer(Carriers::iterator it, DeliveryEffects& out);
     void pass_on(Carrier& carrier, base::Bytes data, DeliveryEffects& out);
     [[nodiscard]] bool is_full(const base::EndpointId& peer);

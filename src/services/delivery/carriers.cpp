@@ -259,12 +259,12 @@ void Carriers::reset(const ByteStreamRef& stream, std::uint32_t code, base::Time
     local_.reset(stream, code, wanted_);
 }
 
-void Carriers::add_counters(std::vector<node::NamedCounter>& figures) const {
+void Carriers::add_counters(std::vector<node::NamedCounter>& counters) const {
     for (const auto& more :
          {counters_of(small_.counters()), counters_of(named_.counters()), counters_of(large_.counters())})
-        figures.insert(figures.end(), more.begin(), more.end());
-    figures.push_back({"payloads.live", large_.streams()});
-    figures.push_back({"streams.live", named_.live() + local_.live()});
+        counters.insert(counters.end(), more.begin(), more.end());
+    counters.push_back({"payloads.live", large_.streams()});
+    counters.push_back({"streams.live", named_.live() + local_.live()});
 }
 
 }  // namespace grapevine::services

@@ -42,7 +42,7 @@ private:
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     void on_leave() override;
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
 
     [[nodiscard]] bool takes_stream(std::uint8_t tag) const override { return wire::is_delivery_tag(tag); }
     void on_session_up(const transport::SessionUp& session) override;

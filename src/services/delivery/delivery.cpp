@@ -122,7 +122,7 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
 
 void Delivery::resolve(const delivery::Resolve& asked) {
     const auto resolved = [this, asked](delivery::Resolution found) {
-        mesh_.outbox().on_resolved(asked.question, mesh_.pinned(asked.name, std::move(found)), kernel_.now(),
+        mesh_.outbox().on_resolved(asked.query, mesh_.pinned(asked.name, std::move(found)), kernel_.now(),
                                    outbox_wants_);
     };
     const auto parts = wire::split_name(asked.name);
@@ -266,18 +266,18 @@ void Delivery::on_writable(const base::EndpointId& peer) {
     mesh_.outbox().on_writable(peer, kernel_.now(), outbox_wants_);
 }
 
-void Delivery::add_counters(std::vector<node::NamedCounter>& figures) const {
+void Delivery::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& outbox = mesh_.outbox().counters();
     const auto& inbox = mesh_.inbox().counters();
     for (std::size_t i = 0; i < delivery::kEndings; ++i) {
         const auto ending = static_cast<delivery::Ending>(i);
-        figures.push_back({"delivery.ended." + std::string(delivery::name(ending)), outbox[ending]});
+        counters.push_back({"delivery.ended." + std::string(delivery::name(ending)), outbox[ending]});
     }
     for (std::size_t i = 0; i < delivery::kBusyCauses; ++i) {
         const auto cause = static_cast<delivery::BusyCause>(i);
-        figures.push_back({"delivery.busy." + std::string(delivery::name(cause)), inbox[cause]});
+        counters.push_back({"delivery.busy." + std::string(delivery::name(cause)), inbox[cause]});
     }
-    node::append(figures, "delivery.",
+    node::append(counters, "delivery.",
                  {{"written", outbox.written},
                   {"written_again", outbox.written_again},
                   {"waiting", mesh_.outbox().size()},

@@ -86,7 +86,7 @@ private:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return mesh_.next_deadline(); }
     void on_drain() override;
     void on_leave() override { mesh_.outbox().abandon(kernel_.now(), outbox_wants_); }
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
 
     void carry_out(delivery::OutboxEffects& effects);

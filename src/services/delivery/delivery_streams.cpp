@@ -145,7 +145,6 @@ void DeliveryStreams::take_frames(const Key& key, Carrier& carrier, DeliveryEffe
     }
 }
 
-// Rule 3.
 bool DeliveryStreams::has_place(Side side, const wire::DeliveryFrame& frame) {
     if (side == Side::theirs) return std::holds_alternative<wire::Deliver>(frame);
     return std::holds_alternative<wire::Outcome>(frame) || std::holds_alternative<wire::Window>(frame);

@@ -6,7 +6,7 @@
 //  1. To each peer that the outbox needs, one stream of a session that we dialled: it begins with the first Deliver,
 //     and outcomes and windows come back on it. Until the first window comes the peer takes kFirstWindow.
 //  2. What a peer sends comes on a stream that it opened. One a peer counts: the newest. An outcome for a peer without
-//     a stream is dropped: the sender asks again (delivery/inbox.hpp, rule 8).
+//     a stream is dropped: the sender asks again.
 //  3. A frame that has no place on its side of a stream, or breaks a rule of the wire, ends the session.
 //  4. Whoever delivers, or opens a stream (byte_streams.hpp), is a sender to the inbox until that delivery stream ends,
 //     or the session: one a peer, the newest.
@@ -102,7 +102,7 @@ private:
     std::map<base::EndpointId, quic::ConnectionRef> sessions_;  // That we dialled.
     std::map<base::EndpointId, Key> ours_;
     std::map<base::EndpointId, Key> theirs_;
-    std::map<base::EndpointId, std::pair<quic::ConnectionRef, delivery::Incarnation>> senders_;  // Rule 4.
+    std::map<base::EndpointId, std::pair<quic::ConnectionRef, delivery::Incarnation>> senders_;
     std::map<Key, Carrier> streams_;
     std::set<base::EndpointId> writable_;
     DeliveryCounters counters_;

@@ -61,7 +61,7 @@ delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Res
     return found;
 }
 
-// Rules 1 and 2, for the own mesh.
+// The candidates for a name in this node's mesh.
 delivery::Resolution MeshDelivery::candidates(std::string_view name) const {
     if (const auto id = wire::parse_chunk_target(name)) return std::vector<delivery::Candidate>{{*id, standing(*id)}};
     if (const auto watched = wire::parse_watch_target(name))

@@ -52,14 +52,13 @@ public:
     [[nodiscard]] const delivery::Inbox& inbox() const { return inbox_; }
     [[nodiscard]] delivery::Incarnation incarnation() const { return incarnation_; }
 
-    // Rules 1 and 2, for the own mesh.
+    // The candidates for a name in this node's mesh.
     [[nodiscard]] delivery::Resolution candidates(std::string_view name) const;
-    // Rule 6: what remains of an answer for this name.
+    // What remains of an answer for this name.
     [[nodiscard]] delivery::Resolution pinned(const std::string& name, delivery::Resolution found);
-    // Rule 3. True the first time.
+    // True the first time.
     [[nodiscard]] bool begin_own_session() { return !std::exchange(has_own_session_, true); }
 
-    // Rule 4.
     void on_left(const base::EndpointId& peer, base::TimePoint now);
     // True if it had said goodbye; it is forgotten.
     [[nodiscard]] bool take_parted(const base::EndpointId& peer) { return parted_.erase(peer) > 0; }

@@ -1,4 +1,4 @@
-// A node that delivers to itself (mesh_delivery.hpp, rule 3), and how much one input may set off.
+// A node that delivers to itself, and how much one input may set off.
 
 #include <algorithm>
 #include <cstdlib>
@@ -98,7 +98,7 @@ TEST_F(MeshDeliveryTest, MoreThanItsWindowHoldsGoesToItselfInTurn) {
     EXPECT_EQ(answer_all(), 500U);
 }
 
-// Each that ends lets the next of its lane ask where to go: a chain of questions, which was one of calls.
+// Each that ends lets the next of its lane ask where to go: a chain of queries, which was one of calls.
 TEST_F(MeshDeliveryTest, OneInputDoesABoundedAmountOfWork) {
     const std::size_t lane = 4000;
     const base::EndpointId peer = key(2).id();

@@ -8,7 +8,6 @@
 
 namespace grapevine::services {
 
-// Rule 2.
 void PayloadStreams::send(const base::EndpointId& peer, std::optional<quic::ConnectionRef> session,
                           wire::DeliverLarge frame, DeliveryEffects& out) {
     if (!session) return;
@@ -165,7 +164,7 @@ void PayloadStreams::take(const delivery::TakePayload& wanted, DeliveryEffects& 
     receive(it, rest, carrier.fin_in, out);
 }
 
-// Rule 3: what was wanted of an announcement was taken before more of it comes.
+// What was wanted of an announcement was taken before more of it comes.
 void PayloadStreams::decline(Carriers::iterator it) {
     if (std::exchange(it->second.declined, true)) return;
     ++counters_.not_wanted;
@@ -251,7 +250,6 @@ void PayloadStreams::on_session_end(quic::ConnectionRef connection, DeliveryEffe
     forget_session(connection, [&](auto it) { end(it, out); });
 }
 
-// Rule 5.
 void PayloadStreams::on_deadline(base::TimePoint now, DeliveryEffects& out) {
     end_late(now, [&](auto it) { end(it, out); });
 }

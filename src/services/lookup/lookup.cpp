@@ -130,41 +130,41 @@ void Lookup::on_topic_neighbor(const base::EndpointId& peer, node::NeighborChang
     if (change == node::NeighborChange::up) fabric_.backbone().on_neighbor_up(peer, kernel_.now(), backbone_wants_);
 }
 
-fabric::QuestionId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now) {
+fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
-    const fabric::QuestionId question = next_question();
+    const fabric::QueryId query = next_query();
     if (const auto id = base::EndpointId::parse(name)) {
-        report_(fabric::Done{question, fabric_.find(*id, now)});
-        return question;
+        report_(fabric::Done{query, fabric_.find(*id, now)});
+        return query;
     }
-    spans_.asked(question, name, now);
-    fabric_.resolver().ask(question, name, deadline, now, resolver_wants_);
-    return question;
+    spans_.asked(query, name, now);
+    fabric_.resolver().ask(query, name, deadline, now, resolver_wants_);
+    return query;
 }
 
 void Lookup::find(std::string_view name, Traced traced, OnDone done) {
-    const fabric::QuestionId question = next_question();
-    waiting_[question] = std::move(done);
-    if (traced == Traced::yes) spans_.asked(question, name, kernel_.now());
-    fabric_.resolver().ask(question, name, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_);
+    const fabric::QueryId query = next_query();
+    waiting_[query] = std::move(done);
+    if (traced == Traced::yes) spans_.asked(query, name, kernel_.now());
+    fabric_.resolver().ask(query, name, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_);
 }
 
 bool Lookup::find_again(const base::EndpointId& peer, OnDone done) {
-    const fabric::QuestionId question = next_question();
+    const fabric::QueryId query = next_query();
     if (kernel_.has_left() ||
-        !fabric_.resolver().ask_again(question, peer, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_))
+        !fabric_.resolver().ask_again(query, peer, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_))
         return false;
-    waiting_[question] = std::move(done);
+    waiting_[query] = std::move(done);
     return true;
 }
 
 void Lookup::carry_out(fabric::ResolverEffects& effects) {
     for (auto& effect : effects)
         std::visit(Overloaded{
-                       [&](fabric::SendQuestion& e) { send(e); },
-                       [&](const fabric::DropQuestion& e) { drop(e.id); },
+                       [&](fabric::SendQuery& e) { send(e); },
+                       [&](const fabric::DropQuery& e) { drop(e.id); },
                        [&](fabric::Answer& e) {
-                           spans_.question_answered(e.ref, e.resolved);
+                           spans_.query_answered(e.ref, e.resolved);
                            theirs_.erase(node::ExchangeId{e.ref.value});
                            work_.tell(node::SendFrame{node::ExchangeId{e.ref.value}, std::move(e.resolved)});
                        },
@@ -175,21 +175,20 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
 }
 
 // It is repeated if its session is lost, which may have been with the peer's previous incarnation.
-void Lookup::send(fabric::SendQuestion& question) {
-    kernel_.learn_address(question.to, paths::AddressSource::directory);
-    const auto name = wire::split_name(question.name);
-    if (name && directory_.find(question.to.id) == nullptr)  // Else it is a gateway of ours.
-        credentials_.learn_mesh(question.to.id, name->mesh);
+void Lookup::send(fabric::SendQuery& query) {
+    kernel_.learn_address(query.to, paths::AddressSource::directory);
+    const auto name = wire::split_name(query.name);
+    if (name && directory_.find(query.to.id) == nullptr)  // Else it is a gateway of ours.
+        credentials_.learn_mesh(query.to.id, name->mesh);
     const node::ExchangeId exchange = work_.next_exchange();
-    ours_[exchange] = question.id;
-    by_try_[question.id] = exchange;
-    const wire::Resolve resolve{question.name, question.hops, spans_.asking(question.name)};
-    work_.tell(
-        node::BeginExchange{exchange, question.to.id, resolve, node::Last::yes, node::SessionChoice::dial_again});
+    ours_[exchange] = query.id;
+    by_try_[query.id] = exchange;
+    const wire::Resolve resolve{query.name, query.hops, spans_.asking(query.name)};
+    work_.tell(node::BeginExchange{exchange, query.to.id, resolve, node::Last::yes, node::SessionChoice::dial_again});
 }
 
-void Lookup::drop(fabric::TryId question) {
-    const auto asked = by_try_.extract(question);
+void Lookup::drop(fabric::TryId query) {
+    const auto asked = by_try_.extract(query);
     if (asked.empty()) return;
     ours_.erase(asked.mapped());
     work_.tell(node::EndExchange{asked.mapped(), node::EndCause::given_up});
@@ -202,14 +201,14 @@ std::optional<node::Terms> Lookup::terms(const wire::MeshFrame& frame) const {
 
 void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                       node::Work& work) {
-    if (const auto* question = std::get_if<wire::Resolve>(&frame)) {
+    if (const auto* query = std::get_if<wire::Resolve>(&frame)) {
         if (!theirs_.insert(exchange).second)
             return work.tell(
-                node::EndExchange{exchange, node::EndCause::violated, "a question on a stream that is in use"});
+                node::EndExchange{exchange, node::EndCause::violated, "a query on a stream that is in use"});
         ++served_;
         const fabric::AskRef ref{exchange.value};
-        spans_.question_came(from.id, ref, *question, now);
-        return fabric_.resolver().on_question(from.id, ref, question->name, question->hops, now, resolver_wants_);
+        spans_.query_came(from.id, ref, *query, now);
+        return fabric_.resolver().on_query(from.id, ref, query->name, query->hops, now, resolver_wants_);
     }
     const auto asked = ours_.extract(exchange);
     if (asked.empty())
@@ -242,7 +241,7 @@ void Lookup::on_done(fabric::Done& done) {
         kernel_.learn_address({found.id, found.digest.addrs}, paths::AddressSource::directory);
         credentials_.learn_mesh(found.id, found.digest.mesh);
     }
-    const auto waiting = waiting_.extract(done.question);
+    const auto waiting = waiting_.extract(done.query);
     waiting.empty() ? report_(std::move(done)) : waiting.mapped()(done.outcome);
 }
 
@@ -275,12 +274,12 @@ std::vector<paths::SeedProgress> Lookup::missed_seeds() const {
 }
 
 // Causes that never came up are left out: they are many.
-void Lookup::add_counters(std::vector<node::NamedCounter>& figures) const {
-    figures.push_back({"mesh.questions_served", served_});
+void Lookup::add_counters(std::vector<node::NamedCounter>& counters) const {
+    counters.push_back({"mesh.queries_served", served_});
     const auto& backbone = fabric_.backbone().counters();
     const auto resolver = fabric_.resolver().counters();
     const auto unless_zero = [&](std::string name, std::uint64_t value) {
-        if (value > 0) figures.push_back({std::move(name), value});
+        if (value > 0) counters.push_back({std::move(name), value});
     };
     for (std::size_t i = 0; i < resolver.outcomes.size(); ++i)
         unless_zero("fabric.ended." + std::string(fabric::name(static_cast<fabric::LookupStatus>(i))),
@@ -290,7 +289,7 @@ void Lookup::add_counters(std::vector<node::NamedCounter>& figures) const {
                     backbone.refused[i]);
     for (std::size_t i = 0; i < fabric::kLies; ++i)
         unless_zero("fabric.refused.lie_" + std::string(fabric::name(static_cast<fabric::Lie>(i))), resolver.lies[i]);
-    node::append(figures, "fabric.",
+    node::append(counters, "fabric.",
                  {{"meshes", fabric_.backbone().table().meshes().size()},
                   {"said", std::accumulate(backbone.said.begin(), backbone.said.end(), std::uint64_t{0})},
                   {"accepted", backbone.accepted},

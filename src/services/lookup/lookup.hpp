@@ -28,7 +28,7 @@ public:
 
     // Looks for "mesh.type" or "mesh.type.digits" of any mesh, or an id of the own one. One fabric::Done is reported,
     // by the deadline.
-    fabric::QuestionId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
+    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
 
     void find(std::string_view name, Traced traced, OnDone done) override;
     // As find(), past all caches, for a peer that does not answer where it was found. False: it was not found lately.
@@ -58,7 +58,7 @@ private:
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return fabric_.next_deadline(); }
     void on_leave() override { fabric_.resolver().end_all(kernel_.now(), resolver_wants_); }
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_refused(const base::EndpointId& peer, std::string_view text) override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
@@ -69,13 +69,13 @@ private:
     void on_gossip(const broadcast::Deliver& message) override;
     void on_topic_neighbor(const base::EndpointId& peer, node::NeighborChange change) override;
 
-    [[nodiscard]] fabric::QuestionId next_question() { return fabric::QuestionId{++last_question_}; }
+    [[nodiscard]] fabric::QueryId next_query() { return fabric::QueryId{++last_query_}; }
     void refresh();
     void join_backbone(const std::vector<wire::EndpointAddr>& peers);
     void carry_out(fabric::Effects& effects);
     void carry_out(fabric::ResolverEffects& effects);
-    void send(fabric::SendQuestion& question);
-    void drop(fabric::TryId question);
+    void send(fabric::SendQuery& query);
+    void drop(fabric::TryId query);
     void on_done(fabric::Done& done);
 
     node::Kernel& kernel_;
@@ -90,11 +90,11 @@ private:
     node::Outputs<fabric::Effects> backbone_wants_;
     node::Outputs<fabric::ResolverEffects> resolver_wants_;
     std::vector<std::function<void(const fabric::Effects&)>> listeners_;
-    std::map<fabric::QuestionId, OnDone> waiting_;  // The resolver limits its open lookups.
+    std::map<fabric::QueryId, OnDone> waiting_;  // The resolver limits its open lookups.
     std::map<node::ExchangeId, fabric::TryId> ours_;
     std::map<fabric::TryId, node::ExchangeId> by_try_;
     std::set<node::ExchangeId> theirs_;  // Without an answer.
-    std::uint64_t last_question_ = 0;
+    std::uint64_t last_query_ = 0;
     std::uint64_t served_ = 0;
 };
 

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "fabric/fabric_types.hpp"
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 
 namespace grapevine::services {
 

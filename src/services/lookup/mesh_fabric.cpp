@@ -47,7 +47,7 @@ void MeshFabric::refresh(base::TimePoint now, fabric::Effects& out) {
     backbone_.set_own(facts(), now, out);
 }
 
-// Rules 1 and 2. Whoever is not on duty tells nothing, so it counts nobody.
+// Whoever is not on duty tells nothing, so it counts nobody.
 fabric::OwnFacts MeshFabric::facts() const {
     fabric::OwnFacts facts;
     bool on_duty = false;
@@ -58,7 +58,7 @@ fabric::OwnFacts MeshFabric::facts() const {
         facts.gateways.push_back({id, entry->digest().addrs});
     }
     if (!on_duty) return facts;
-    if (admission_.authority()) {  // Rule 4.
+    if (admission_.authority()) {
         facts.authority = admission_.authority();
         facts.ticket = admission_.own_ticket();
         return facts;
@@ -71,7 +71,6 @@ fabric::OwnFacts MeshFabric::facts() const {
     return facts;
 }
 
-// Rule 3.
 void MeshFabric::remember_gateways(std::string_view mesh, base::TimePoint now) {
     for (const auto& side : backbone_.table().sides(mesh))
         for (const auto& gateway : side.gateways)

@@ -48,7 +48,7 @@ public:
     [[nodiscard]] const fabric::Resolver& resolver() const { return resolver_; }
     // Of the backbone's topic: neighbours or none.
     void set_connectivity(paths::Connectivity connectivity, base::TimePoint now);
-    // Gateways of other meshes to join the topic through (rule 3).
+    // Gateways of other meshes to join the topic through.
     void try_remembered(base::TimePoint now, std::vector<paths::TryRemembered>& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // At the start: gateways that a former incarnation knew; and those to keep for the next one.

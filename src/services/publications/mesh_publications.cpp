@@ -8,7 +8,7 @@ namespace {
 
 delivery::PublicationsConfig core_config(const node::MeshConfig& config) {
     delivery::PublicationsConfig core;
-    core.numbers_after = config.started_unix_ms;  // Rule 5.
+    core.numbers_after = config.started_unix_ms;
     return core;
 }
 
@@ -33,7 +33,7 @@ MeshPublications::MeshPublications(const node::MeshConfig& config, const base::S
 
 // The ticket comes after the signature: it proves something of its holder only.
 std::optional<wire::SignedNotice> MeshPublications::judge(base::ByteView envelope) {
-    const auto fault = [&](wire::StatementFault cause) { ++counters_.faults[static_cast<std::size_t>(cause)]; };
+    const auto fault = [&](wire::SignedMessageFault cause) { ++counters_.faults[static_cast<std::size_t>(cause)]; };
     const auto refuse = [&](AnnouncementRefusal cause) { ++counters_.refused[static_cast<std::size_t>(cause)]; };
     auto read = wire::read_notice(envelope);
     if (!read) {
@@ -61,7 +61,7 @@ directory::ValidationResult MeshPublications::validate(base::ByteView envelope) 
 
 bool MeshPublications::is_signed(const wire::SignedNotice& notice) {
     if (wire::signature_holds(notice, config_.verified != nullptr ? config_.verified : &verified_)) return true;
-    ++counters_.faults[static_cast<std::size_t>(wire::StatementFault::bad_signature)];
+    ++counters_.faults[static_cast<std::size_t>(wire::SignedMessageFault::bad_signature)];
     return false;
 }
 
@@ -77,11 +77,11 @@ base::Bytes MeshPublications::sign(const delivery::Announcement& what, const bas
     return wire::sign(key_, std::move(said)).envelope;
 }
 
-delivery::Submission MeshPublications::question(const delivery::AskChunk& ask) {
+delivery::Submission MeshPublications::query(const delivery::AskChunk& ask) {
     delivery::Submission submission;
     submission.target.name = wire::chunk_target(ask.peer);
     submission.kind = delivery::MessageKind::request;
-    submission.payload = wire::encode(wire::ChunkQuestion{ask.hash, ask.offset, ask.size});
+    submission.payload = wire::encode(wire::ChunkQuery{ask.hash, ask.offset, ask.size});
     submission.options.deadline = kChunkDeadlineMax;
     submission.options.repetition = delivery::Repetition::idempotent;
     return submission;
@@ -96,25 +96,25 @@ std::optional<MeshPublications::Chunk> MeshPublications::ended(delivery::Finishe
     return chunk;
 }
 
-std::optional<wire::ChunkQuestion> MeshPublications::read(const base::EndpointId& peer, const wire::Deliver& frame) {
-    const auto question = wire::decode_chunk_question(frame.payload);
+std::optional<wire::ChunkQuery> MeshPublications::read(const base::EndpointId& peer, const wire::Deliver& frame) {
+    const auto query = wire::decode_chunk_query(frame.payload);
     const bool ours = wire::parse_chunk_target(frame.name) == key_.id();
-    if (!question || !ours || frame.kind != wire::MessageKind::request) {
-        ++counters_.bad_questions;
+    if (!query || !ours || frame.kind != wire::MessageKind::request) {
+        ++counters_.bad_queries;
         return std::nullopt;
     }
     if (!admission_.is_member(peer)) {
         ++counters_.strangers;
         return std::nullopt;
     }
-    return *question;
+    return *query;
 }
 
 wire::Outcome MeshPublications::outcome(const base::EndpointId& peer, wire::MessageSequence message,
-                                        const wire::ChunkQuestion& question) {
+                                        const wire::ChunkQuery& query) {
     wire::Outcome outcome;
     outcome.sequence = message;
-    const auto chunk = core_.ask(peer, question.hash, question.offset, question.size);
+    const auto chunk = core_.ask(peer, query.hash, query.offset, query.size);
     if (chunk) outcome.payload.assign(chunk->begin(), chunk->end());
     return outcome;
 }
@@ -123,11 +123,11 @@ std::optional<wire::Outcome> MeshPublications::answer(const base::EndpointId& pe
                                                       base::TimePoint now) {
     wire::Outcome none;
     none.sequence = frame.sequence;
-    const auto question = read(peer, frame);
-    if (!question) return none;
+    const auto query = read(peer, frame);
+    if (!query) return none;
     const base::TimePoint until = now + std::chrono::milliseconds(frame.time_left_ms);
-    if (core_.is_fetching(question->hash) && hold(peer, {frame.sequence, *question, until})) return std::nullopt;
-    return outcome(peer, frame.sequence, *question);
+    if (core_.is_fetching(query->hash) && hold(peer, {frame.sequence, *query, until})) return std::nullopt;
+    return outcome(peer, frame.sequence, *query);
 }
 
 bool MeshPublications::hold(const base::EndpointId& peer, const Held& held) {
@@ -149,12 +149,12 @@ std::vector<delivery::SendOutcome> MeshPublications::release(const base::Blake3H
     for (auto it = held_.begin(); it != held_.end();) {
         auto& [peer, waiting] = *it;
         for (const Held& held : waiting) {
-            if (held.question.hash != hash) continue;
+            if (held.query.hash != hash) continue;
             wire::Outcome none;
             none.sequence = held.message;
-            answers.push_back({peer, held.until > now ? outcome(peer, held.message, held.question) : std::move(none)});
+            answers.push_back({peer, held.until > now ? outcome(peer, held.message, held.query) : std::move(none)});
         }
-        held_count_ -= std::erase_if(waiting, [&](const Held& held) { return held.question.hash == hash; });
+        held_count_ -= std::erase_if(waiting, [&](const Held& held) { return held.query.hash == hash; });
         it = waiting.empty() ? held_.erase(it) : std::next(it);
     }
     return answers;

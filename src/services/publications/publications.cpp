@@ -70,8 +70,7 @@ void Publications::reply(std::vector<delivery::SendOutcome> answers) {
 }
 
 void Publications::ask_chunk(const delivery::AskChunk& ask) {
-    const auto message =
-        messenger_.send(MeshPublications::question(ask), [this](auto& finished) { on_chunk(finished); });
+    const auto message = messenger_.send(MeshPublications::query(ask), [this](auto& finished) { on_chunk(finished); });
     if (message) return mesh_.asked(*message, ask.fetch);
     mesh_.count_not_asked();
     mesh_.core().on_no_chunk(ask.fetch, kernel_.now(), wanted_);
@@ -100,22 +99,22 @@ void Publications::on_drain() {
     reply(mesh_.release_all());
 }
 
-void Publications::add_counters(std::vector<node::NamedCounter>& figures) const {
+void Publications::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& core = mesh_.core().counters();
     const auto& own = mesh_.counters();
-    for (std::size_t i = 0; i < wire::kStatementFaults; ++i) {
-        const auto fault = static_cast<wire::StatementFault>(i);
-        figures.push_back({"publications.refused." + std::string(wire::name(fault)), own.faults[i]});
+    for (std::size_t i = 0; i < wire::kSignedMessageFaults; ++i) {
+        const auto fault = static_cast<wire::SignedMessageFault>(i);
+        counters.push_back({"publications.refused." + std::string(wire::name(fault)), own.faults[i]});
     }
     for (std::size_t i = 0; i < kAnnouncementRefusals; ++i) {
         const auto refusal = static_cast<AnnouncementRefusal>(i);
-        figures.push_back({"publications.refused." + std::string(name(refusal)), own.refused[i]});
+        counters.push_back({"publications.refused." + std::string(name(refusal)), own.refused[i]});
     }
     for (std::size_t i = 0; i < delivery::kMissCauses; ++i) {
         const auto cause = static_cast<delivery::MissCause>(i);
-        figures.push_back({"publications.missed." + std::string(delivery::name(cause)), core.missed[i]});
+        counters.push_back({"publications.missed." + std::string(delivery::name(cause)), core.missed[i]});
     }
-    node::append(figures, "publications.",
+    node::append(counters, "publications.",
                  {{"published", core.published},
                   {"refused", core.refused},
                   {"announced", core.announced},
@@ -133,7 +132,7 @@ void Publications::add_counters(std::vector<node::NamedCounter>& figures) const 
                   {"not_asked", own.not_asked},
                   {"held", own.held},
                   {"held_full", own.held_full},
-                  {"bad_questions", own.bad_questions},
+                  {"bad_queries", own.bad_queries},
                   {"strangers", own.strangers}});
 }
 

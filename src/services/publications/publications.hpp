@@ -27,7 +27,7 @@ private:
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return mesh_.next_deadline(); }
     void on_drain() override;
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
     [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override { return kind == wire::kNoticeKind; }
     directory::ValidationResult validate_gossip(base::ByteView content) override { return mesh_.validate(content); }
     void on_gossip(const broadcast::Deliver& delivery) override;

@@ -72,7 +72,6 @@ void MeshWatches::seek(const WatchKey& key, Watch& watch, base::TimePoint now, W
     out.emplace_back(SeekGateways{key});
 }
 
-// Rule 1.
 void MeshWatches::on_gateways(const WatchKey& key, std::vector<base::EndpointId> gateways, std::string_view text,
                               base::TimePoint now, WatchEffects& out) {
     const auto it = watches_.find(key);
@@ -113,7 +112,6 @@ void MeshWatches::try_next(const WatchKey& key, Watch& watch, std::string_view t
     out.emplace_back(OpenWatch{key, *watch.source.gateway});
 }
 
-// Rule 3.
 void MeshWatches::fail_round(Watch& watch, std::string_view text, base::TimePoint now, WatchEffects& out) {
     ++counters_.rounds_failed;
     watch.phase = Phase::waiting;
@@ -255,7 +253,6 @@ void MeshWatches::drop_stream(Watch& watch, WatchEffects& out) {
     out.emplace_back(CloseWatch{*std::exchange(watch.stream, std::nullopt)});
 }
 
-// Rule 2.
 void MeshWatches::lose(const WatchKey& key, Watch& watch, std::string_view text, base::TimePoint now,
                        WatchEffects& out) {
     ++counters_.ended;

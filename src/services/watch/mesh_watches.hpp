@@ -11,7 +11,7 @@
 //     nothing was heard for kWatchSilence. One that was up for kWatchSettled is followed by the next at once; otherwise
 //     the others of the round are tried, and when there is none left the watch is down, until the next round.
 //  3. Rounds back off from kWatchRetryMin, doubling, to kWatchRetryMax. The next settled one begins anew.
-//  4. What was known stays known while nobody tells (watched_directory.hpp, rule 3).
+//  4. What was known stays known while nobody tells.
 //  5. A node on the backbone itself hears of meshes there, and asks nobody.
 //
 // Bounds: kWatchesMax, kWatchGatewaysMax of a round, kWatchBansMax of a watch (full: the oldest goes).
@@ -99,7 +99,6 @@ public:
     // None: `text` says why.
     void on_gateways(const WatchKey& watch, std::vector<base::EndpointId> gateways, std::string_view text,
                      base::TimePoint now, WatchEffects& out);
-    // Rule 5.
     void on_backbone(base::TimePoint now, WatchEffects& out);
     void on_asked(const WatchKey& watch, delivery::MessageSequence stream);
     // The stream is open, or why not. False: it is none of these.
@@ -124,7 +123,7 @@ public:
 
 private:
     enum class Phase : std::uint8_t { seeking, opening, listening, waiting };
-    // Rule 14 of directory.hpp, by the authority of the mesh.
+    // Admits members by the authority of the mesh.
     class Foreign final : public directory::Admission {
     public:
         Foreign(std::string mesh, Credentials& admission, const Authority& authority)

@@ -57,7 +57,7 @@ private:
         return true;
     }
 
-    base::Bytes statement(std::uint8_t who, std::uint8_t how) {
+    base::Bytes signed_message(std::uint8_t who, std::uint8_t how) {
         const std::size_t author = who % kSigners;
         const base::SecretKey key = key_of(author);
         const wire::Sequence sequence{1U + (how >> 4U)};
@@ -85,7 +85,7 @@ private:
             case 0: return say(wire::WatchBegin{1, "mesh2", 1000U * next()});
             case 1: {
                 const std::uint8_t who = next();
-                return say(wire::WatchTold{next() * 100U, statement(who, next())});
+                return say(wire::WatchTold{next() * 100U, signed_message(who, next())});
             }
             case 2: return say(wire::WatchWhole{});
             case 3: return say(wire::WatchGone{key_of(next() % kSigners).id(), wire::WatchGoneCause::died});

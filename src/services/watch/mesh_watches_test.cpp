@@ -75,7 +75,7 @@ TEST_F(MeshWatch, NobodyDiesWhileTheGatewayIsNotHeard) {
     EXPECT_GE(watcher_.watches.rows("mesh2", at(100s))[0].age, 97s) << "as old as it is";
 }
 
-// Each byte of a statement, and of the frames around it.
+// Each byte of a signed message, and of the frames around it.
 TEST_F(MeshWatch, WhoAltersAByteIsFoundOutAndNothingOfItIsBelieved) {
     gateway_.open(key(1000).id(), wire::watch_target({gateway_.id(), wire::WatchSubject::directory}), at(2s));
     const Bytes honest = std::exchange(gateway_.stream, {});

@@ -210,21 +210,21 @@ std::vector<std::string> Watch::known_meshes() const {
     return {known.begin(), known.end()};
 }
 
-void Watch::add_counters(std::vector<node::NamedCounter>& figures) const {
+void Watch::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& told = server_.counters();
     const auto& own = watches_.counters();
     for (std::size_t i = 0; i < kWatchRefusals; ++i)
-        figures.push_back({"watchers.refused." + std::string(name(static_cast<WatchRefusal>(i))), told.refused[i]});
-    figures.push_back({"watchers.replaced", told.replaced});
-    node::append(figures, "watchers.",
+        counters.push_back({"watchers.refused." + std::string(name(static_cast<WatchRefusal>(i))), told.refused[i]});
+    counters.push_back({"watchers.replaced", told.replaced});
+    node::append(counters, "watchers.",
                  {{"taken", told.taken},
                   {"slow", told.slow},
                   {"rubbish", told.rubbish},
-                  {"statements", told.statements},
+                  {"signed_messages", told.signed_messages},
                   {"bytes", told.bytes},
                   {"live", server_.size()},
                   {"waiting_bytes", server_.waiting_bytes()}});
-    node::append(figures, "watch.",
+    node::append(counters, "watch.",
                  {{"refused_full", own.refused_full},
                   {"opened", own.opened},
                   {"not_opened", own.not_opened},

@@ -44,7 +44,7 @@ private:
         return base::earliest(watches_.next_deadline(), server_.next_deadline());
     }
     void on_drain() override { watches_.leave(watches_want_); }
-    void add_counters(std::vector<node::NamedCounter>& figures) const override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
     void on_signed(const base::EndpointId& about, base::ByteView envelope) override {
         server_.accepted(about, envelope, kernel_.now());

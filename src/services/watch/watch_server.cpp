@@ -56,7 +56,7 @@ constexpr std::size_t kWordOverhead = 64;
 
 std::size_t cost_of(const wire::WatchFrame& frame) {
     const auto* told = std::get_if<wire::WatchTold>(&frame);
-    return kWordOverhead + (told != nullptr ? told->statement.size() : 0);
+    return kWordOverhead + (told != nullptr ? told->signed_message.size() : 0);
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ std::string_view name(WatchRefusal refusal) {
     return refusal < WatchRefusal::count_ ? kNames.at(static_cast<std::size_t>(refusal)) : "unknown";
 }
 
-// Rule 1. Admission comes first, so that an outsider learns nothing else.
+// Admission comes first, so that an outsider learns nothing else.
 std::optional<WatchRefusal> WatchServer::judge(const base::EndpointId& peer,
                                                const std::optional<wire::WatchTarget>& target,
                                                const fabric::Backbone& backbone) const {
@@ -137,7 +137,7 @@ void WatchServer::add_word(Watcher& watcher, Word word) {
     watcher.words_bytes = 0;
 }
 
-// Rule 2. Whose turn is still to come is told as it is then.
+// Whose turn is still to come is told as it is then.
 void WatchServer::accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) {
     for (auto& [stream, watcher] : watchers_) {
         if (watcher.subject != wire::WatchSubject::directory || watcher.dropped) continue;
@@ -207,7 +207,7 @@ void WatchServer::fill(Watcher& watcher, base::TimePoint now, base::Bytes& chunk
         watcher.words_bytes -= cost_of(word.frame);
         if (auto* told = std::get_if<wire::WatchTold>(&word.frame)) {
             told->age_ms = age_ms(now - word.heard);
-            ++counters_.statements;
+            ++counters_.signed_messages;
         }
         append(chunk, word.frame);
     }
@@ -222,7 +222,7 @@ void WatchServer::tell_directory(Watcher& watcher, base::TimePoint now, base::By
         const bool own = entry.source == directory::Source::self;
         const base::Duration age = own ? base::Duration{} : now - entry.heard_at;
         append(chunk, wire::WatchTold{age_ms(age), entry.envelope()});
-        ++counters_.statements;
+        ++counters_.signed_messages;
         watcher.told = it->first;
     }
     if (it != entries.end()) return;

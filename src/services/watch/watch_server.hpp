@@ -8,9 +8,9 @@
 //     grants. It tells meshes to members, while it is on the backbone. All others are refused, with a text that names
 //     no node; each refusal is counted by cause. kWatchersMax in all, and one of each kind a peer: the newer one takes
 //     the place of the older, which may be of a life that has ended without a word.
-//  2. First everything that is known is told, in order of ids, then that this was all; from then on each statement that
-//     the directory accepts, in the bytes that were signed, and who is removed, with the cause. What changes meanwhile
-//     of those who were told already follows after.
+//  2. First everything that is known is told, in order of ids, then that this was all; from then on each signed message
+//     that the directory accepts, in the bytes that were signed, and who is removed, with the cause. What changes
+//     meanwhile of those who were told already follows after.
 //  3. A watcher says nothing: one that does is dropped. One that does not read is dropped when kWatchBehindMax wait for
 //     it, or when it took nothing for kWatchStalled.
 //  4. Who has nothing new to hear hears a beat each kWatchBeat.
@@ -65,7 +65,7 @@ std::string_view name(WatchRefusal refusal);
 
 struct WatchServerCounters {
     std::array<std::uint64_t, kWatchRefusals> refused{};
-    std::uint64_t taken = 0, replaced = 0, slow = 0, rubbish = 0, statements = 0, bytes = 0;
+    std::uint64_t taken = 0, replaced = 0, slow = 0, rubbish = 0, signed_messages = 0, bytes = 0;
     [[nodiscard]] std::uint64_t operator[](WatchRefusal refusal) const {
         return refused[static_cast<std::size_t>(refusal)];
     }
@@ -97,7 +97,7 @@ public:
     // Of what was said last; `untaken` is its end.
     void on_taken(const OwnStream& stream, base::Bytes untaken, base::TimePoint now, ServerEffects& out);
     void on_room(const OwnStream& stream, base::TimePoint now, ServerEffects& out);
-    void on_bytes(const OwnStream& stream, ServerEffects& out);  // Rule 3.
+    void on_bytes(const OwnStream& stream, ServerEffects& out);
     void on_over(const OwnStream& stream);
     void on_deadline(base::TimePoint now, ServerEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -108,7 +108,7 @@ public:
 
 private:
     struct Word {
-        base::TimePoint heard;  // Of a statement.
+        base::TimePoint heard;  // Of a signed message.
         wire::WatchFrame frame;
     };
     enum class Stage : std::uint8_t { begin, telling, whole };
@@ -121,7 +121,7 @@ private:
         std::size_t words_bytes = 0;
         base::Bytes rest;      // What the stream did not take.
         bool said = false;     // on_taken() is to come.
-        bool dropped = false;  // Rule 3, at the next pump().
+        bool dropped = false;  // Too slow: ended at the next pump().
         base::TimePoint said_at;
         std::optional<base::TimePoint> blocked_since;
     };

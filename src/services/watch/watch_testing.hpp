@@ -78,7 +78,7 @@ struct Gateway {
     }
     void hear(const Bytes& envelope, TimePoint now) {
         directory::Effects effects;
-        directory.on_statement(secret.id(), envelope, directory::Source::gossip, now, effects);
+        directory.on_signed_message(secret.id(), envelope, directory::Source::gossip, now, effects);
         route(effects, now);
     }
     void deadline(TimePoint now) {

@@ -24,8 +24,8 @@ base::Duration staleness_of(std::uint32_t said_ms) {
 }
 
 bool is_kept_by_links(base::ByteView envelope, base::VerificationMemo* verified) {
-    const auto statement = wire::open_statement(envelope, verified);
-    const auto* digest = statement ? std::get_if<wire::Digest>(&statement->claim) : nullptr;
+    const auto signed_message = wire::open_signed_message(envelope, verified);
+    const auto* digest = signed_message ? std::get_if<wire::Digest>(&signed_message->claim) : nullptr;
     return digest != nullptr && digest->upkeep == wire::Upkeep::by_links;
 }
 
@@ -76,7 +76,6 @@ void WatchedDirectory::begin(const base::EndpointId& gateway) {
     rate_ = {};
 }
 
-// Rule 3.
 void WatchedDirectory::end(Changes& out) {
     whole_ = false;
     begun_ = false;
@@ -127,20 +126,19 @@ WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchBegin& begin) {
     return std::nullopt;
 }
 
-// Rules 1 and 2.
 WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchTold& told, base::TimePoint now, Changes& out) {
     const base::Duration age = std::chrono::milliseconds(told.age_ms);
     ++counters_.told;
-    counters_.bytes += told.statement.size();
-    if (age > directory_->config().staleness && !is_kept_by_links(told.statement, verified_)) {
+    counters_.bytes += told.signed_message.size();
+    if (age > directory_->config().staleness && !is_kept_by_links(told.signed_message, verified_)) {
         ++counters_.passed_over;
         return std::nullopt;
     }
-    const auto seen = wire::peek_header(told.statement);
+    const auto seen = wire::peek_header(told.signed_message);
     const std::uint64_t before = directory_->counters().accepted;
     const std::uint64_t denied = directory_->counters()[directory::Refusal::not_admitted];
     directory::Effects effects;
-    directory_->on_statement(*gateway_, told.statement, directory::Source::gossip, now, effects);
+    directory_->on_signed_message(*gateway_, told.signed_message, directory::Source::gossip, now, effects);
     const bool accepted = directory_->counters().accepted != before;
     if (accepted) ++counters_.accepted;
     const bool digest = seen && !seen->accused;
@@ -164,7 +162,6 @@ void WatchedDirectory::retry_unadmitted(base::TimePoint now, Changes& out) {
     }
 }
 
-// Rule 4.
 void WatchedDirectory::on(const wire::WatchGone& gone, base::TimePoint now, Changes& out) {
     unadmitted_.erase(gone.id);
     if (gone.cause == wire::WatchGoneCause::died && directory_->is_suspected(gone.id)) return;
@@ -196,7 +193,7 @@ WatchedDirectory::Fault WatchedDirectory::on_refused(const directory::Refused& r
         case Refusal::bad_signature:
         case Refusal::bad_name:
         case Refusal::other_mesh:
-            if (refused.from == gateway_) return "a statement is " + std::string(directory::name(refused.refusal));
+            if (refused.from == gateway_) return "a signed message is " + std::string(directory::name(refused.refusal));
             break;
         default: break;
     }

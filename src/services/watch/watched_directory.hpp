@@ -4,7 +4,7 @@
 // itself.
 //
 // Rules
-//  1. A statement counts as it does in the own mesh: by its author's signature, for this mesh, newer than what is
+//  1. A signed message counts as it does in the own mesh: by its author's signature, for this mesh, newer than what is
 //     known; of a closed mesh admitted. So whoever tells can withhold, and not forge; the dead are so by their
 //     accusers' words.
 //  2. The age of an entry is what the gateway said, and our monotonic time since. A digest that should have been
@@ -14,9 +14,9 @@
 //     word.
 //  4. When the word of a gateway is whole, what it did not list goes. What it says is gone goes, too; who is under
 //     suspicion and said to have died does so by the own verdict, which the accusations bring soon.
-//  5. A gateway whose stream has not this form, whose statements are not signed or of another mesh, or that says more
-//     than kWatchedRate, has broken a rule, which on_frame() names. What only was repeated, older or not admitted is
-//     passed over: mistakes and delays of others look like that.
+//  5. A gateway whose stream has not this form, whose signed messages are not signed or of another mesh, or that says
+//     more than kWatchedRate, has broken a rule, which on_frame() names. What only was repeated, older or not admitted
+//     is passed over: mistakes and delays of others look like that.
 //  6. A digest that was not admitted may have come before the news of its authority, and its author does not repeat it.
 //     So it is kept, and judged again: kWatchedRetries of them in each kWatchBeat.
 //
@@ -49,10 +49,10 @@ inline constexpr base::Duration kWatchedStalenessMin = std::chrono::seconds(2);
 inline constexpr base::Duration kWatchedStalenessMax = std::chrono::minutes(10);
 
 struct WatchedCounters {
-    std::uint64_t told = 0;         // Statements.
-    std::uint64_t accepted = 0;     // Of them.
-    std::uint64_t passed_over = 0;  // Rule 5.
-    std::uint64_t bytes = 0;        // Of statements.
+    std::uint64_t told = 0;      // Signed messages.
+    std::uint64_t accepted = 0;  // Of them.
+    std::uint64_t passed_over = 0;
+    std::uint64_t bytes = 0;  // Of signed messages.
 };
 
 class WatchedDirectory {
@@ -86,7 +86,7 @@ private:
     void on(const wire::WatchGone& gone, base::TimePoint now, Changes& out);
     void retry_unadmitted(base::TimePoint now, Changes& out);
     void become_whole(base::TimePoint now, Changes& out);
-    // The fault of a statement, if the effects show one.
+    // The fault of a signed message, if the effects show one.
     Fault apply(const directory::Effects& effects, Changes& out);
     Fault on_refused(const directory::Refused& refused);
     void tell(WatchedChange change, const base::EndpointId& id, std::vector<base::EndpointId> accusers, Changes& out);
@@ -102,7 +102,7 @@ private:
     bool begun_ = false;
     bool whole_ = false;
     std::set<base::EndpointId> listed_;                       // Until the word is whole; some of the entries.
-    std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // Rule 6; at most kWatchedEntriesMax.
+    std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // At most kWatchedEntriesMax.
     base::EndpointId retried_;                                // The last one of them,
     base::TimePoint retried_at_;                              // and when.
     base::TokenBucket rate_;

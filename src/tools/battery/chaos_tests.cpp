@@ -7,8 +7,8 @@
 
 #include "chaos/soak.hpp"
 #include "chaos/truth.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "services/lookup/mesh_fabric.hpp"
 #include "tools/battery/battery.hpp"

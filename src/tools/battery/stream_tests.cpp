@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "services/delivery/byte_streams.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/chaos/arena.hpp"

@@ -12,7 +12,7 @@
 #include "base/units.hpp"
 #include "cli/json.hpp"
 #include "command/mesh/mesh_options.hpp"
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "tools/battery/battery.hpp"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "io/files/fd.hpp"
 #include "transport/session_types.hpp"
 

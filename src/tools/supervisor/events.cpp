@@ -10,8 +10,8 @@
 
 #include "cli/json.hpp"
 #include "command/shared/event_words.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "io/control/json.hpp"
 #include "io/control/node_follower.hpp"

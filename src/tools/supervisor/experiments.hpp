@@ -40,7 +40,7 @@ struct ExperimentRun {
     ExperimentKind kind = ExperimentKind::chaos_run;
     std::string command;  // As a user would type it.
     State state = State::starting;
-    bool is_reported = false;  // Rule 5.
+    bool is_reported = false;
     std::uint64_t started_unix_ms = 0, ended_unix_ms = 0;
     std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken": without its end.
     std::string why;
@@ -78,7 +78,7 @@ public:
     base::Status start(io::ClientId client, const ExperimentRequest& wanted);
     base::Status stop(io::ClientId client);
     void list(io::ClientId client);
-    // Rule 5. The caller answers.
+    // The caller answers.
     base::Status report(io::ClientId client, const ExperimentEventRequest& told);
     void on_gone(io::ClientId client);
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "io/control/json.hpp"
 #include "io/files/files.hpp"
 #include "node_types/presets.hpp"
@@ -300,7 +300,7 @@ base::Status Supervisor::resume(ChildId id) {
     return {};
 }
 
-// Rule 6. What wedge() and resume() did is known already.
+// What wedge() and resume() did is known already.
 void Supervisor::look_for_stopped() {
     std::vector<std::pair<ChildId, bool>> changed;
     for (const auto& [id, entry] : entries_) {

@@ -16,7 +16,7 @@
 #include "base/units.hpp"
 #include "cli/flags.hpp"
 #include "cli/json.hpp"
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 
 namespace grapevine::apps {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "tools/program.hpp"

@@ -9,8 +9,8 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
-#include "command/shared/figures.hpp"
 #include "command/shared/json_rows.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/text.hpp"
 
 namespace grapevine::apps {

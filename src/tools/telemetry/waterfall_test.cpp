@@ -6,7 +6,7 @@
 
 #include <boost/json.hpp>
 
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 #include "command/shared/text.hpp"
 
 namespace grapevine::apps {

@@ -230,9 +230,9 @@ export interface WhyAddress {
   fate?: string;
 }
 
-// A way to a node that is connected: an address, or a relay.
+// A path to a node that is connected: an address, or a relay.
 export interface WhyPath {
-  way: string;
+  remote: string;
   active: boolean;
   in_doubt: boolean;
   rtt_us?: number;

@@ -1,4 +1,4 @@
-// By which ways another node reaches this one, which of them it uses, and what became of the rest.
+// By which paths another node reaches this one, which of them it uses, and what became of the rest.
 
 import type { Network, Why, WhyPath } from '../core/contract';
 import { duration, microseconds } from '../core/format';
@@ -39,11 +39,11 @@ export function Paths({ why }: { why: Why }): React.JSX.Element {
       {!why.paths?.length && !why.addresses?.length && !why.connections?.length && <p>It knows no address of it.</p>}
       {why.paths && why.paths.length > 0 && (
         <PlainTable
-          label="Table of ways"
+          label="Table of paths"
           rows={why.paths}
-          keyOf={(each) => each.way}
+          keyOf={(each) => each.remote}
           columns={[
-            { name: 'Path', mono: true, cell: (each) => each.way },
+            { name: 'Path', mono: true, cell: (each) => each.remote },
             { name: 'State', cell: stateOf },
             { name: 'Round trip', number: true, cell: roundTrip },
           ]}

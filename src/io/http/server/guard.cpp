@@ -141,7 +141,6 @@ std::string Guard::words_for(std::string_view host) const {
                 : "start it with --host NAME if that is a name of this machine");
 }
 
-// Rule 6.
 bool Guard::may_look(const HttpRequest& request) const {
     return address_->is_loopback() || !is_private(request.path) ||
            same_secret(token_, bearer_of(request.authorization)) ||

@@ -11,8 +11,8 @@
 //  3. What changes something (POST below /api) needs the type application/json (415), an Origin of ours (403), the
 //     token (401), a console that is not read-only (403), and room within kChangesMax (429). The token is compared in a
 //     time that does not depend on where it differs.
-//  4. OTLP (POST below /v1) needs no more than rules 1 and 2 on loopback: exporters have no token, and what they send
-//     is shown, not done.
+//  4. OTLP (POST below /v1) needs no more than the first two checks on loopback: exporters have no token, and what they
+//     send is shown, not done.
 //  5. Methods other than GET and POST are 405.
 //  6. On another address than loopback whoever reaches the port need not be the user of this machine: all of /api, /v1
 //     and /metrics then needs the token, or, to look, the cookie of a session (401). The pages are public files, and
@@ -60,7 +60,7 @@ public:
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] Access access() const { return access_; }
 
-    // The answer to POST /api/session, once it was admitted (rule 7).
+    // The answer to POST /api/session, once it was admitted.
     [[nodiscard]] HttpResponse session() const;
 
     // Content-Security-Policy and what else every answer carries.

@@ -132,7 +132,7 @@ TEST(Guard, AdmitsNobodyBeforeItKnowsItsAddressNorWithoutAToken) {
     EXPECT_EQ(guard.check(request, {})->status, 401U);
 }
 
-// Rules 1, 6 and 7: on another address than loopback.
+// On another address than loopback.
 class RemoteGuardTest : public GuardTest {
 protected:
     RemoteGuardTest() { guard_.listens_on(base::SocketAddr::v4(192, 0, 2, 7, 19090)); }

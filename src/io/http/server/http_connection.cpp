@@ -21,8 +21,8 @@ namespace http = beast::http;
 using Tcp = asio::ip::tcp;
 using beast::error_code;
 
-constexpr std::size_t kDrainBytesMax = 8U * 1024U * 1024U;  // Rule 3.
-constexpr int kStreamSocketBytes = 64 * 1024;               // What the kernel may hold beside our backlog.
+constexpr std::size_t kDrainBytesMax = 8U * 1024U * 1024U;
+constexpr int kStreamSocketBytes = 64 * 1024;  // What the kernel may hold beside our backlog.
 constexpr base::Duration kDrainTime = std::chrono::seconds(2);
 
 }  // namespace

@@ -18,7 +18,7 @@ using Tcp = asio::ip::tcp;
 using beast::error_code;
 
 constexpr base::Duration kAcceptPause = std::chrono::milliseconds(100);       // When descriptors have run out.
-constexpr base::Duration kHandshakeStalled = std::chrono::milliseconds(250);  // Rule 6: two ways around the world.
+constexpr base::Duration kHandshakeStalled = std::chrono::milliseconds(250);  // Two ways around the world.
 
 Tcp::endpoint to_endpoint(const base::SocketAddr& address) {
     const io::NativeAddr native = io::to_native(address);
@@ -84,7 +84,7 @@ void HttpServer::Impl::on_accept(const error_code& error, Socket socket) {
     handshakes_.size() < limits_.handshakes_max ? accept() : await_handshakes();
 }
 
-// Rule 6. New clients wait in the kernel's queue.
+// New clients wait in the kernel's queue.
 void HttpServer::Impl::await_handshakes() {
     runtime_.at(runtime_.now() + kHandshakeStalled, base::Duration::zero(),
                 [weak = weak_from_this(), id = handshakes_.front()] {

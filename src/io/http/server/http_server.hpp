@@ -78,19 +78,19 @@ public:
     struct Counters {
         std::uint64_t accepted = 0;
         std::uint64_t requests = 0;
-        std::uint64_t connections_refused = 0;  // Rule 2: no room.
-        std::uint64_t connections_evicted = 0;  // Rule 2: idle, made room.
+        std::uint64_t connections_refused = 0;  // No room.
+        std::uint64_t connections_evicted = 0;  // Idle, made room.
         std::uint64_t malformed = 0;            // 400, 431 and broken gzip.
         std::uint64_t too_large = 0;            // 413
-        std::uint64_t no_room = 0;              // 503, rule 3
-        std::uint64_t host_refused = 0;         // 403, rule 4
+        std::uint64_t no_room = 0;              // Answered with 503.
+        std::uint64_t host_refused = 0;         // Answered with 403.
         std::uint64_t timed_out = 0;            // Requests that did not arrive in request_time.
         std::uint64_t unknown_route = 0;        // 404, 405
         std::uint64_t gate_refused = 0;
         std::uint64_t streams = 0;
-        std::uint64_t streams_refused = 0;  // Rule 7: too many.
-        std::uint64_t streams_dropped = 0;  // Rule 7: too far behind.
-        std::uint64_t handshakes = 0;       // Rule 6
+        std::uint64_t streams_refused = 0;  // Too many.
+        std::uint64_t streams_dropped = 0;  // Too far behind.
+        std::uint64_t handshakes = 0;       // Of TLS.
         std::uint64_t handshakes_failed = 0;
         std::uint64_t handshakes_timed_out = 0;
         std::uint64_t handshakes_evicted = 0;
@@ -109,7 +109,7 @@ public:
     void set_identity(io::TlsIdentity identity);
     // The answer to a request whose handler said `later`; nothing happens if its connection is gone.
     void reply(HttpExchange exchange, HttpResponse response);
-    // More of a stream; false if it is gone, or goes by this (rule 7).
+    // More of a stream; false if it is gone, or goes by this.
     bool push(HttpExchange exchange, std::string_view text);
     [[nodiscard]] std::size_t streams() const;
 

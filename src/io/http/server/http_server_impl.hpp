@@ -49,7 +49,7 @@ public:
     }
     void end_handshake(std::uint64_t id, const Error& error);
     HttpResponse answer(const HttpRequest& request);
-    // Rule 3: room for a body, until release() is called.
+    // Room for a body, until release() is called.
     bool reserve(std::size_t bytes);
     void release(std::size_t bytes) { reserved_ -= bytes; }
     std::shared_ptr<Connection> find(HttpExchange exchange);  // Owned as in connections_.
@@ -100,7 +100,7 @@ public:
     [[nodiscard]] HttpExchange exchange() const { return {id_, request_}; }
     // The answer that was promised.
     void reply(HttpResponse response);
-    // More of a stream (rule 7).
+    // More of a stream.
     bool push(std::string_view text);
 
 private:

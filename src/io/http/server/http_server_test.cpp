@@ -101,7 +101,6 @@ TEST_F(HttpServerTest, AnswersWhatItCannotServe) {
         EXPECT_TRUE(starts(client.ask(post("x", "Content-Encoding: br\r\n")), "HTTP/1.1 400"));
         EXPECT_TRUE(starts(client.ask("nonsense\r\n\r\n"), "HTTP/1.1 400"));
         EXPECT_TRUE(client.closed());
-        // Rule 4.
         Client rebound(address_);
         EXPECT_TRUE(starts(rebound.ask("GET /below/x HTTP/1.1\r\nHost: evil.example\r\n\r\n"), "HTTP/1.1 403"));
     });
@@ -165,7 +164,6 @@ TEST_F(HttpServerTest, BoundsAllBodiesTogetherAndTheirTime) {
     EXPECT_EQ(counters_.timed_out, 1U);
 }
 
-// Rule 2.
 TEST_F(HttpServerTest, HalfSentBodiesLockNobodyOut) {
     HttpLimits limits;
     limits.connections_max = 3;
@@ -201,7 +199,6 @@ TEST_F(HttpServerTest, AnAnswerArrivesWhole) {
     });
 }
 
-// Rule 2.
 TEST_F(HttpServerTest, IdleConnectionsLockNobodyOut) {
     run(small_limits(), [&] {
         std::vector<std::unique_ptr<Client>> idle;

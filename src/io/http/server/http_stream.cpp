@@ -54,7 +54,7 @@ void HttpStream::say_goodbye() {
     if (socket_.is_open()) stream_->close();
 }
 
-// Rule 4. What came is read before the answer: a socket that is closed with something unread resets the connection.
+// What came is read before the answer: a socket that is closed with something unread resets the connection.
 io::StreamStep HttpStream::greet() {
     if (greeted_) return stream_->handshake();
     std::uint8_t first = 0;

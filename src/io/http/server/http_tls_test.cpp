@@ -186,7 +186,6 @@ TEST_F(HttpTlsTest, AStreamIsWhole) {
     EXPECT_EQ(counters_.streams, 1U);
 }
 
-// Rule 4 of http_stream.hpp.
 TEST_F(HttpTlsTest, PlainHttpIsToldSoAndRefused) {
     run({}, [&] {
         Client plain(address_);
@@ -230,7 +229,6 @@ TEST_F(HttpTlsTest, WhoStallsIsClosed) {
     EXPECT_EQ(counters_.handshakes_timed_out, 2U);
 }
 
-// Rule 6 of http_server.hpp.
 TEST_F(HttpTlsTest, WhoStallsLocksNobodyOut) {
     HttpLimits limits;
     limits.handshakes_max = 2;

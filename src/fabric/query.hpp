@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of the resolver: questions, their outcomes, and what it has to say.
+// The values of the resolver: queries, their outcomes, and what it has to say.
 
 #include <array>
 #include <compare>
@@ -25,12 +25,12 @@
 
 namespace grapevine::fabric {
 
-// A question of this node, named by whoever asks it.
-struct QuestionId {
+// A query of this node, named by whoever asks it.
+struct QueryId {
     std::uint64_t value = 0;
-    friend auto operator<=>(const QuestionId&, const QuestionId&) = default;
+    friend auto operator<=>(const QueryId&, const QueryId&) = default;
 };
-// A question of a peer, named by whoever holds its stream; peer and ref together are unique.
+// A query of a peer, named by whoever holds its stream; peer and ref together are unique.
 struct AskRef {
     std::uint64_t value = 0;
     friend auto operator<=>(const AskRef&, const AskRef&) = default;
@@ -41,7 +41,7 @@ struct TryId {
     friend auto operator<=>(const TryId&, const TryId&) = default;
 };
 
-// How a question ended. The first seven are wire::ResolveCode's.
+// How a query ended. The first seven are wire::ResolveCode's.
 enum class LookupStatus : std::uint8_t {
     found,
     unknown_mesh,
@@ -50,7 +50,7 @@ enum class LookupStatus : std::uint8_t {
     refused,
     busy,
     unreachable,  // The mesh is known, but nobody asked gave an answer that counts.
-    deadline,     // Its time was over before that was certain. Only of this node's own questions.
+    deadline,     // Its time was over before that was certain. Only of this node's own queries.
 };
 std::string_view name(LookupStatus verdict);
 // Whoever was asked did not know, or did not say; the node may be there all the same.
@@ -76,7 +76,7 @@ std::string_view name(Origin origin);
 enum class StepEnd : std::uint8_t { answered, lied, failed, overdue, passed_over };
 std::string_view name(StepEnd end);
 
-// One gateway asked; times count from the beginning of the question.
+// One gateway asked; times count from the beginning of the query.
 struct Step {
     base::EndpointId gateway;
     std::uint8_t hops = 0;
@@ -110,7 +110,7 @@ public:
 
 // What is wrong with an answer.
 enum class Lie : std::uint8_t {
-    bad_statement,  // Not the form of a statement, or not a digest.
+    bad_signed_message,  // Not the form of a signed message, or not a digest.
     bad_signature,
     other_mesh,
     other_type,
@@ -131,7 +131,7 @@ struct ResolverConfig {
     base::Duration positive = std::chrono::seconds(30);        // How long answers are kept; the contract's figures.
     base::Duration negative = std::chrono::seconds(2);
     base::Duration shared = std::chrono::milliseconds(500);  // How long a kept answer is good for peers.
-    // How long it is better than none, and how long a question then waits for a new one. The second is from RFC 8767,
+    // How long it is better than none, and how long a query then waits for a new one. The second is from RFC 8767,
     // section 5; the first is days there, but nodes move more often than hosts.
     base::Duration stale = std::chrono::minutes(5);
     base::Duration stale_patience = std::chrono::milliseconds(1800);
@@ -154,7 +154,7 @@ struct ResolverConfig {
     base::Duration doubt_of_silent = std::chrono::seconds(30);
 
     std::size_t flights_max = 1024;
-    std::size_t waiters_max = 64;  // Of one question in flight.
+    std::size_t waiters_max = 64;  // Of one query in flight.
     std::size_t cache_max = 1024;
     std::size_t doubted_max = 256;
     std::size_t askers_max = 1024;  // Peers whose rate is remembered.
@@ -165,22 +165,22 @@ struct ResolverConfig {
     Admits* admits = nullptr;
 };
 
-// How many gateways a question may pass: one of the own mesh, one of the target's.
+// How many gateways a query may pass: one of the own mesh, one of the target's.
 inline constexpr std::uint8_t kHopsMax = 2;
 
 // Send a Resolve to this gateway; its fate is told with on_answer or on_failed.
-struct SendQuestion {
+struct SendQuery {
     TryId id;
     wire::EndpointAddr to;
     std::string name;
     std::uint8_t hops = 0;
     base::TraceContext context{};  // Whoever sends it fills it in.
-    friend bool operator==(const SendQuestion&, const SendQuestion&) = default;
+    friend bool operator==(const SendQuery&, const SendQuery&) = default;
 };
 // The answer is not awaited any more.
-struct DropQuestion {
+struct DropQuery {
     TryId id;
-    friend bool operator==(const DropQuestion&, const DropQuestion&) = default;
+    friend bool operator==(const DropQuery&, const DropQuery&) = default;
 };
 struct Answer {
     base::EndpointId peer;
@@ -189,18 +189,18 @@ struct Answer {
     friend bool operator==(const Answer&, const Answer&) = default;
 };
 struct Done {
-    QuestionId question;
+    QueryId query;
     Outcome outcome;
     friend bool operator==(const Done&, const Done&) = default;
 };
 // A gateway gave an answer that does not count.
 struct Lied {
     base::EndpointId gateway;
-    Lie lie = Lie::bad_statement;
+    Lie lie = Lie::bad_signed_message;
     friend bool operator==(const Lied&, const Lied&) = default;
 };
 
-using ResolverEffect = std::variant<SendQuestion, DropQuestion, Answer, Done, Lied>;
+using ResolverEffect = std::variant<SendQuery, DropQuery, Answer, Done, Lied>;
 using ResolverEffects = std::vector<ResolverEffect>;
 
 // One line of `grapevine cache`.
@@ -222,10 +222,10 @@ struct CacheRow {
 struct ResolverCounters {
     std::uint64_t asked = 0;                  // Of this node.
     std::uint64_t served = 0;                 // Of peers.
-    std::array<std::uint64_t, 8> outcomes{};  // By Verdict, of this node's questions.
+    std::array<std::uint64_t, 8> outcomes{};  // By LookupStatus, of this node's queries.
     std::uint64_t cache_hits = 0;
     std::uint64_t stale = 0;   // Answered with what was known before, because no gateway told more.
-    std::uint64_t joined = 0;  // Questions that were in flight already.
+    std::uint64_t joined = 0;  // Queries that were in flight already.
     std::uint64_t sent = 0;
     std::uint64_t answers = 0;
     std::uint64_t failed = 0;

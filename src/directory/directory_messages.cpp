@@ -1,4 +1,4 @@
-// What others say: which statements are refused, and what the accepted ones change.
+// What others say: which signed messages are refused, and what the accepted ones change.
 
 #include <algorithm>
 #include <utility>
@@ -11,14 +11,14 @@ namespace {
 
 constexpr std::uint64_t kDigestsUnderWayMax = 2;
 
-Refusal refusal_of(wire::StatementFault fault) {
+Refusal refusal_of(wire::SignedMessageFault fault) {
     switch (fault) {
-        case wire::StatementFault::oversized: return Refusal::oversized;
-        case wire::StatementFault::unknown_version: return Refusal::unknown_version;
-        case wire::StatementFault::unknown_kind: return Refusal::unknown_kind;
-        case wire::StatementFault::bad_signature: return Refusal::bad_signature;
-        case wire::StatementFault::bad_name: return Refusal::bad_name;
-        case wire::StatementFault::malformed: break;
+        case wire::SignedMessageFault::oversized: return Refusal::oversized;
+        case wire::SignedMessageFault::unknown_version: return Refusal::unknown_version;
+        case wire::SignedMessageFault::unknown_kind: return Refusal::unknown_kind;
+        case wire::SignedMessageFault::bad_signature: return Refusal::bad_signature;
+        case wire::SignedMessageFault::bad_name: return Refusal::bad_name;
+        case wire::SignedMessageFault::malformed: break;
     }
     return Refusal::malformed;
 }
@@ -66,9 +66,9 @@ ValidationResult Directory::validate(base::ByteView envelope, base::TimePoint no
     if (!seen) return ValidationResult::doubtful;
     std::optional<Refusal> refusal = screen(envelope, *seen, now);
     if (!refusal) {
-        const auto statement = pool().open(envelope, config_.verified);
-        if (statement) return ValidationResult::good;
-        refusal = refusal_of(statement.error().fault);
+        const auto signed_message = pool().open(envelope, config_.verified);
+        if (signed_message) return ValidationResult::good;
+        refusal = refusal_of(signed_message.error().fault);
     }
     const ValidationResult validity = validation_of(*refusal);
     if (validity == ValidationResult::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
@@ -81,15 +81,15 @@ bool Directory::may_refute(base::ByteView envelope) const {
     return suspicion != nullptr && seen->sequence > suspicion->sequence;
 }
 
-void Directory::on_statement(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
-                             Effects& out) {
+void Directory::on_signed_message(const base::EndpointId& from, base::ByteView envelope, Source source,
+                                  base::TimePoint now, Effects& out) {
     on_neighbor_heard(from, now, out);
     judge(from, envelope, source, now, out);
 }
 
 void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                       Effects& out) {
-    if (envelope.size() > wire::kStatementMax) return refuse(from, Refusal::oversized, out);
+    if (envelope.size() > wire::kSignedMessageMax) return refuse(from, Refusal::oversized, out);
     const auto seen = wire::peek_header(envelope);
     if (seen) {
         if (auto refusal = screen(envelope, *seen, now)) {
@@ -103,31 +103,31 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
     }
     const auto opened = pool().open(envelope, config_.verified);
     if (!opened) return refuse(from, refusal_of(opened.error().fault), out);
-    const StatementRef& statement = *opened;
+    const SignedMessageRef& signed_message = *opened;
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
-    if (!admits(*statement, now)) return refuse(from, Refusal::not_admitted, out);
-    if (std::holds_alternative<wire::Accusation>(statement->claim))
-        accept_accusation(from, *statement, source, now, out);
-    else if (statement->signer == self_)
-        accept_own(from, *statement, now, out);
-    else if (std::get<wire::Digest>(statement->claim).presence == wire::Presence::leaving)
-        accept_leaving(*statement, source, now, out);
+    if (!admits(*signed_message, now)) return refuse(from, Refusal::not_admitted, out);
+    if (std::holds_alternative<wire::Accusation>(signed_message->claim))
+        accept_accusation(from, *signed_message, source, now, out);
+    else if (signed_message->signer == self_)
+        accept_own(from, *signed_message, now, out);
+    else if (std::get<wire::Digest>(signed_message->claim).presence == wire::Presence::leaving)
+        accept_leaving(*signed_message, source, now, out);
     else
-        accept_digest(statement, source, now, out);
+        accept_digest(signed_message, source, now, out);
 }
 
 bool Directory::is_of_other_incarnation(base::ByteView envelope, const base::EndpointId& signer, base::TimePoint now) {
     const Entry* known = table_.find(signer);
     if (known == nullptr || !echoes_.take(config_.digests_per_signer, now)) return false;
-    const auto statement = wire::open_statement(envelope, config_.verified);
-    const auto* digest = statement ? std::get_if<wire::Digest>(&statement->claim) : nullptr;
+    const auto signed_message = wire::open_signed_message(envelope, config_.verified);
+    const auto* digest = signed_message ? std::get_if<wire::Digest>(&signed_message->claim) : nullptr;
     return digest != nullptr && digest->started_unix_ms != known->digest().started_unix_ms;
 }
 
-bool Directory::admits(const wire::Statement& statement, base::TimePoint now) const {
-    const auto* digest = std::get_if<wire::Digest>(&statement.claim);
-    if (config_.admission == nullptr || digest == nullptr || statement.signer == self_) return true;
-    return config_.admission->admits(statement.signer, *digest, now);
+bool Directory::admits(const wire::SignedMessage& signed_message, base::TimePoint now) const {
+    const auto* digest = std::get_if<wire::Digest>(&signed_message.claim);
+    if (config_.admission == nullptr || digest == nullptr || signed_message.signer == self_) return true;
+    return config_.admission->admits(signed_message.signer, *digest, now);
 }
 
 void Directory::refuse(const base::EndpointId& from, Refusal refusal, Effects& out) {
@@ -215,9 +215,9 @@ void Directory::note_known_by_mesh(const base::EndpointId& signer, Source source
     if (entry != nullptr && source == Source::gossip && signer != self_) entry->source = Source::gossip;
 }
 
-void Directory::accept_own(const base::EndpointId& from, const wire::Statement& statement, base::TimePoint now,
+void Directory::accept_own(const base::EndpointId& from, const wire::SignedMessage& signed_message, base::TimePoint now,
                            Effects& out) {
-    const auto& digest = std::get<wire::Digest>(statement.claim);
+    const auto& digest = std::get<wire::Digest>(signed_message.claim);
     if (digest.sequence < own_digest_.sequence()) {
         echoes_.take(config_.digests_per_signer, now);
         if (digest.started_unix_ms == config_.started.unix_ms) return refuse(from, Refusal::own_echo, out);
@@ -232,22 +232,22 @@ void Directory::accept_own(const base::EndpointId& from, const wire::Statement& 
     emit_due(now, out);
 }
 
-void Directory::accept_digest(const StatementRef& pooled, Source source, base::TimePoint now, Effects& out) {
-    const wire::Statement& statement = *pooled;
+void Directory::accept_digest(const SignedMessageRef& pooled, Source source, base::TimePoint now, Effects& out) {
+    const wire::SignedMessage& signed_message = *pooled;
     ++counters_.accepted;
-    const auto& digest = std::get<wire::Digest>(statement.claim);
-    const Entry* known = table_.find(statement.signer);
+    const auto& digest = std::get<wire::Digest>(signed_message.claim);
+    const Entry* known = table_.find(signed_message.signer);
     const bool added = known == nullptr;
     const bool has_restarted = !added && known->digest().started_unix_ms != digest.started_unix_ms;
-    const Tombstone* grave = added ? table_.tombstone(statement.signer) : nullptr;
+    const Tombstone* grave = added ? table_.tombstone(signed_message.signer) : nullptr;
     const bool is_buried_digest = grave != nullptr && grave->sequence == digest.sequence;
     const base::TimePoint heard_at = is_buried_digest ? grave->heard_at : now;
     if (added) {
         if (grave != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
-        out.emplace_back(EntryAdded{statement.signer, source});
+        out.emplace_back(EntryAdded{signed_message.signer, source});
     } else {
-        out.emplace_back(EntryUpdated{statement.signer, source, change_of(known->digest(), digest)});
+        out.emplace_back(EntryUpdated{signed_message.signer, source, change_of(known->digest(), digest)});
     }
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
     const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
@@ -256,49 +256,50 @@ void Directory::accept_digest(const StatementRef& pooled, Source source, base::T
     // nodes could bring back a dead one by turns, for ever.
     if (is_buried_digest) {
         entry.cut_off_at = now;
-        table_.backdate(statement.signer, heard_at);
+        table_.backdate(signed_message.signer, heard_at);
     }
     if (!is_same_overlay) want_survey(now, has_lost || is_buried_digest ? Haste::some : Haste::none);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
-    witness(statement.signer, statement.envelope, now);
-    const Suspicion* suspicion = suspicions_.find(statement.signer);
+    witness(signed_message.signer, signed_message.envelope, now);
+    const Suspicion* suspicion = suspicions_.find(signed_message.signer);
     if (suspicion != nullptr && digest.sequence > suspicion->sequence)
-        end_suspicion(statement.signer, Refutation::newer_digest, now, out);
+        end_suspicion(signed_message.signer, Refutation::newer_digest, now, out);
     // Its accusers were right. And it names few neighbours yet, so that with a grace its next end could go unnoticed.
     if (has_restarted) entry.grace_until = base::TimePoint::min();
-    queue_forward(statement, source, now);
+    queue_forward(signed_message, source, now);
     if (!added) return;
-    for (const Orphan& orphan : orphans_.take(statement.signer, now))
+    for (const Orphan& orphan : orphans_.take(signed_message.signer, now))
         judge(orphan.from, orphan.envelope, orphan.source, now, out);
 }
 
-void Directory::accept_leaving(const wire::Statement& statement, Source source, base::TimePoint now, Effects& out) {
+void Directory::accept_leaving(const wire::SignedMessage& signed_message, Source source, base::TimePoint now,
+                               Effects& out) {
     ++counters_.accepted;
-    const auto& digest = std::get<wire::Digest>(statement.claim);
-    if (table_.find(statement.signer) != nullptr) remove(statement.signer, RemovalCause::left, {}, now, out);
-    witness(statement.signer, statement.envelope, now);
+    const auto& digest = std::get<wire::Digest>(signed_message.claim);
+    if (table_.find(signed_message.signer) != nullptr) remove(signed_message.signer, RemovalCause::left, {}, now, out);
+    witness(signed_message.signer, signed_message.envelope, now);
     Tombstone grave{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
     grave.started_unix_ms = digest.started_unix_ms;
     grave.heard_at = now;
     grave.buried_at = now;
-    if (const Tombstone* earlier = table_.tombstone(statement.signer)) {
+    if (const Tombstone* earlier = table_.tombstone(signed_message.signer)) {
         grave.digests = earlier->digests;
         grave.accusations = earlier->accusations;
     }
     grave.digests.take(config_.digests_per_signer, now);
-    if (statement.envelope.size() <= kProofBytesMax) grave.proof = statement.envelope;
-    table_.bury(statement.signer, std::move(grave));
+    if (signed_message.envelope.size() <= kProofBytesMax) grave.proof = signed_message.envelope;
+    table_.bury(signed_message.signer, std::move(grave));
     counters_.tombstones_displaced = table_.tombstones_displaced();
-    queue_forward(statement, source, now);
+    queue_forward(signed_message, source, now);
 }
 
-void Directory::accept_accusation(const base::EndpointId& from, const wire::Statement& statement, Source source,
-                                  base::TimePoint now, Effects& out) {
-    const auto& claim = std::get<wire::Accusation>(statement.claim);
-    Entry* author = table_.find(statement.signer);
+void Directory::accept_accusation(const base::EndpointId& from, const wire::SignedMessage& signed_message,
+                                  Source source, base::TimePoint now, Effects& out) {
+    const auto& claim = std::get<wire::Accusation>(signed_message.claim);
+    Entry* author = table_.find(signed_message.signer);
     Entry* accused = table_.find(claim.accused);  // Either may be null only if this node itself is accused.
-    const bool is_unverified = accused != nullptr && !has_standing(statement.signer, *accused);
+    const bool is_unverified = accused != nullptr && !has_standing(signed_message.signer, *accused);
     // Only what is passed on counts against the limits. Else a liar could use them up around the accused alone, and its
     // next accusation would reach everybody but the one who can refute it.
     const auto count = [&] {
@@ -306,10 +307,10 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
         if (is_unverified) ++accused->unverified_accusations;
     };
     if (source == Source::gossip) count();
-    if (claim.accused == self_) return refute(statement, now, out);
+    if (claim.accused == self_) return refute(signed_message, now, out);
     const bool has_grace = now < accused->grace_until;
     if (is_unverified && has_grace) return refuse(from, Refusal::no_standing, out);
-    const Accuser accuser{statement.signer, claim.reason, claim.phase};
+    const Accuser accuser{signed_message.signer, claim.reason, claim.phase};
     // The accuser may know a newer digest than we do, which then refutes nothing. But a larger lead is not believed: if
     // this accusation were lost on its way to the accused, no digest of that member would ever refute it.
     wire::Sequence sequence = accused->digest().sequence;
@@ -329,16 +330,16 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Stat
     suspicions_.check_unanimity(claim.accused, accused->digest().neighbors);
     if (weight != Weight::none) want_survey(now);
     ++counters_.accepted;
-    witness(claim.accused, statement.envelope, now);
+    witness(claim.accused, signed_message.envelope, now);
     out.emplace_back(Suspected{claim.accused, accuser});
-    if (!adds_nothing) queue_forward(statement, source, now);
+    if (!adds_nothing) queue_forward(signed_message, source, now);
 }
 
-void Directory::refute(const wire::Statement& statement, base::TimePoint now, Effects& out) {
-    const auto& claim = std::get<wire::Accusation>(statement.claim);
+void Directory::refute(const wire::SignedMessage& signed_message, base::TimePoint now, Effects& out) {
+    const auto& claim = std::get<wire::Accusation>(signed_message.claim);
     ++counters_.accepted;
     ++counters_.refutations;
-    out.emplace_back(SelfAccused{Accuser{statement.signer, claim.reason, claim.phase}});
+    out.emplace_back(SelfAccused{Accuser{signed_message.signer, claim.reason, claim.phase}});
     own_digest_.jump_above(claim.sequence);
     own_digest_.want_urgent();
     emit_due(now, out);

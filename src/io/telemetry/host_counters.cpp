@@ -48,7 +48,7 @@ std::uint64_t us_of(base::Duration time) {
 
 }  // namespace
 
-std::vector<stack::NamedCounter> Host::own_figures() const {
+std::vector<stack::NamedCounter> Host::own_counters() const {
     std::vector<stack::NamedCounter> all;
     const auto sum = [this](const auto& value_of) {
         std::uint64_t total = 0;
@@ -72,8 +72,8 @@ std::vector<stack::NamedCounter> Host::own_figures() const {
     all.push_back({"faults.dropped_waiting", fault_counters_.dropped_waiting});
     all.push_back({"faults.dropped_places", fault_counters_.dropped_places});
     all.push_back({"faults.delayed", fault_counters_.delayed});
-    for (stack::NamedCounter& figure : relays_->named_counters())
-        all.push_back(std::move(figure));
+    for (stack::NamedCounter& counter : relays_->named_counters())
+        all.push_back(std::move(counter));
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});
@@ -91,7 +91,7 @@ std::vector<stack::NamedCounter> Host::own_figures() const {
 }
 
 std::vector<stack::NamedCounter> Host::named_counters() const {
-    std::vector<stack::NamedCounter> all = own_figures();
+    std::vector<stack::NamedCounter> all = own_counters();
     const auto stack = stack_->named_counters();
     all.insert(all.end(), stack.begin(), stack.end());
     return all;

@@ -1,4 +1,4 @@
-#include "command/shared/figures.hpp"
+#include "command/shared/numbers.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "fabric/question.hpp"
+#include "fabric/query.hpp"
 
 namespace grapevine::fabric {
 
@@ -18,9 +18,9 @@ std::string_view name(Origin origin) {
 }
 
 std::string_view name(Lie lie) {
-    static constexpr std::array<std::string_view, kLies> kNames{"bad_statement", "bad_signature", "other_mesh",
-                                                                "other_type",    "other_digits",  "left",
-                                                                "too_old",       "not_admitted",  "nothing_found"};
+    static constexpr std::array<std::string_view, kLies> kNames{
+        "bad_signed_message", "bad_signature", "other_mesh", "other_type", "other_digits", "left", "too_old",
+        "not_admitted",       "nothing_found"};
     return lie < Lie::count_ ? kNames[static_cast<std::size_t>(lie)] : "unknown";
 }
 
