@@ -58,6 +58,12 @@ def a_missing_second_program_is_one_line_that_names_the_package(home):
         assert (outcome := run(home, alone, *words)) == (4, "", said), (words, outcome)
 
 
+def the_first_program_does_not_start_itself(home):
+    folder = install(home / "linked", "grapevine")
+    (folder / "grapevine-tools").symlink_to("grapevine")
+    assert run(home, folder, "up") == (4, "", f"grapevine: up: {folder}/grapevine-tools is grapevine itself\n")
+
+
 def the_first_program_works_alone(home):
     alone = install(home / "alone", "grapevine")
     assert run(home, alone, "--help") == run(home, cli.BIN, "--help")
@@ -116,6 +122,7 @@ def up_is_the_process_that_was_started_and_its_nodes_are_the_first_program(home)
 if __name__ == "__main__":
     sys.exit(cli.main([the_first_program_has_nothing_of_the_second,
                        a_missing_second_program_is_one_line_that_names_the_package, the_first_program_works_alone,
+                       the_first_program_does_not_start_itself,
                        the_second_program_is_found_beside_the_first_then_in_the_path,
                        arguments_signals_and_exit_codes_pass_unchanged,
                        up_is_the_process_that_was_started_and_its_nodes_are_the_first_program]))

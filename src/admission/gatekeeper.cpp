@@ -133,8 +133,9 @@ std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& deni
                                denial.cause == Cause::expired || denial.cause == Cause::revoked;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
-    if (ticket && trusts(ticket->authority)) words += ": " + denial.message.substr(subject_of(applicant).size());
-    return words;
+    if (!ticket || !trusts(ticket->authority)) return words;
+    const std::string subject = subject_of(applicant);  // Only the denials of judge() begin with it.
+    return words + ": " + denial.message.substr(denial.message.starts_with(subject) ? subject.size() : 0);
 }
 
 tl::expected<wire::SignedRevocations, ListRefusal> Gatekeeper::screen(base::ByteView envelope) const {

@@ -175,6 +175,8 @@ bool is_for_tools(const std::vector<Command>& commands, const std::string& word)
 int hand_over(const std::string& name, char** argv) {
     const auto tools = find_program(kToolsProgram);
     if (!tools) return cli::fail_with({tools.error().code, name + ": " + tools.error().message});
+    if (std::error_code ignored; std::filesystem::equivalent(*tools, "/proc/self/exe", ignored))
+        return cli::fail_with({base::ErrorCode::not_found, name + ": " + tools->string() + " is grapevine itself"});
     ::execv(tools->c_str(), argv);
     return cli::fail_with(io::system_error(tools->string(), "execute", errno));
 }

@@ -132,6 +132,7 @@ void Directory::on_tombstone(const base::EndpointId& id, wire::Sequence sequence
     const Entry* entry = table_.find(id);
     if (entry == nullptr || sequence < entry->digest().sequence || vouches_for(*entry, now)) return;
     if (!std::ranges::binary_search(lost(), id)) return;
+    if (is_suspected(id)) return die(id, now, out);
     remove(id, RemovalCause::stale, {}, now, out);
     if (Tombstone* grave = table_.tombstone(id)) grave->is_second_hand = true;
 }

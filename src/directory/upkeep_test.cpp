@@ -140,6 +140,20 @@ TEST(Upkeep, AFalseTombstoneSpreadsNoFurtherAndMakesItsVictimAccuseNobody) {
     EXPECT_FALSE(node.directory.contest(id(3), wire::Sequence{0}, at(15s)));
 }
 
+TEST(Upkeep, ATombstoneOfASuspectIsItsDeath) {
+    Chain node;
+    node.hear(linked_digest(1, 2, {0}), at(10s));
+    node.live_until(at(15s));
+    node.hear(signed_accusation(2, id(3), 1), at(15s));
+    ASSERT_TRUE(node.directory.is_suspected(id(3)));
+    SyncSession session(node.directory, id(4), node.ledger);
+    wire::SyncTurn turn;
+    turn.tombstones = {{id(3), wire::Sequence{1}}};
+    node.run([&] { ASSERT_TRUE(session.on_turn(turn, at(15s), node.out)); });
+    EXPECT_EQ(node.directory.counters().died, 1U);
+    EXPECT_EQ(node.directory.counters().stale, 0U);
+}
+
 TEST(Upkeep, WhoStaysCutOffGoesStaleAndComesBackWithTheSameDigest) {
     Chain node;
     node.hear(linked_digest(1, 2, {0}), at(10s));

@@ -67,6 +67,8 @@ public:
     // If this is the beginning of a peer's stream on a session that has greeted, the stream is no exchange any more,
     // and the session is in use until release().
     std::optional<Sender> hand_over(const quic::StreamData& event);
+    // For a stream that was handed over, and that no service takes.
+    void count_unknown_stream() { ++counters_.unknown_frames; }
     void retain(quic::ConnectionRef connection);  // The same for a stream of ours.
     void release(quic::ConnectionRef connection, base::TimePoint now);
     // All sessions with the peer, whoever dialled them; without one, all that there are.

@@ -130,6 +130,7 @@ bool StreamTable::adopt(const quic::StreamData& event, base::TimePoint now) {
     if (!sender) return false;
     const node::Kernel::Input input(kernel_, now);
     const StreamId id{event.connection, event.stream};
+    if (service == services_.end()) sessions_.count_unknown_stream();
     streams_[id] = {service == services_.end() ? nullptr : *service};
     if (service == services_.end() || !(*service)->on_incoming(id, *sender, tag)) {
         streams_[id].owner = nullptr;
