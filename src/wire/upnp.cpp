@@ -14,7 +14,7 @@ constexpr std::array<std::string_view, 3> kForwardingServices{"urn:schemas-upnp-
                                                               "urn:schemas-upnp-org:service:WANIPConnection:2",
                                                               "urn:schemas-upnp-org:service:WANPPPConnection:1"};
 
-std::string_view without_blanks(std::string_view text) {
+std::string_view without_whitespace(std::string_view text) {
     constexpr std::string_view kBlank = " \t\r\n";
     const std::size_t first = text.find_first_not_of(kBlank);
     if (first == std::string_view::npos) return {};
@@ -34,7 +34,7 @@ bool begins_with_word(std::string_view text, std::string_view lower_case) {
 std::string_view header_value(std::string_view head, std::string_view name) {
     while (!head.empty()) {
         const std::string_view line = head.substr(0, head.find('\n'));
-        if (begins_with_word(line, name)) return without_blanks(line.substr(name.size()));
+        if (begins_with_word(line, name)) return without_whitespace(line.substr(name.size()));
         head.remove_prefix(std::min(head.size(), line.size() + 1));
     }
     return {};
@@ -51,7 +51,7 @@ std::optional<std::string_view> next_element(std::string_view& xml, std::string_
         if (begin == std::string_view::npos || end == std::string_view::npos || end < begin) break;
         const std::string_view content = xml.substr(begin + 1, end - begin - 1);
         xml.remove_prefix(end + close.size());
-        return without_blanks(content);
+        return without_whitespace(content);
     }
     xml = {};
     return std::nullopt;
