@@ -30,7 +30,7 @@ constexpr const char* kTestCodes =
     "0 passed, 1 not, 2 usage, 3 nothing was tested (skipped), 4 no grapevine up, 5 denied";
 constexpr std::size_t kTestsMax = 100;  // On a command line.
 
-enum class Output : std::uint8_t { text, json, events };
+enum class Format : std::uint8_t { text, json, events };
 
 struct Counts {
     std::size_t passed = 0, failed = 0, skipped = 0;
@@ -102,9 +102,9 @@ class Reporter {
 public:
     Reporter(const cli::Parsed& parsed, std::uint64_t seed)
         : events_(parsed, ExperimentKind::test),
-          output_(parsed.has("--events") ? Output::events
-                  : parsed.has("--json") ? Output::json
-                                         : Output::text),
+          output_(parsed.has("--events") ? Format::events
+                  : parsed.has("--json") ? Format::json
+                                         : Format::text),
           seed_(seed),
           began_unix_ms_(wall_now().unix_ms) {}
 
@@ -114,16 +114,16 @@ public:
     }
     void end(const TestResult& result) {
         counts_.add(result.finding.outcome);
-        if (output_ == Output::text) say(line_of(result));
-        if (output_ == Output::json) tests_.emplace_back(object_of(result));
+        if (output_ == Format::text) say(line_of(result));
+        if (output_ == Format::json) tests_.emplace_back(object_of(result));
         tell("test_ended", object_of(result));
     }
     int end() {
         object totals;
         counts_.write(totals);
         tell("ended", totals);
-        if (output_ == Output::json) say(report(std::move(totals)));
-        if (output_ == Output::text)
+        if (output_ == Format::json) say(report(std::move(totals)));
+        if (output_ == Format::text)
             say(std::to_string(counts_.passed) + " passed, " + std::to_string(counts_.failed) + " failed, " +
                 std::to_string(counts_.skipped) + " skipped in " + duration_text(wall_now().unix_ms - began_unix_ms_) +
                 "\n");
@@ -147,7 +147,7 @@ private:
     }
 
     RunEvents events_;
-    Output output_;
+    Format output_;
     std::uint64_t seed_;
     std::uint64_t began_unix_ms_;
     Counts counts_;
