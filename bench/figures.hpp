@@ -1,8 +1,9 @@
 #pragma once
 
-// What every benchmark prints: figures, ratios to a floor of the same run, budgets, and with --json one object.
+// The output of a benchmark: measurements, their ratios to a baseline of the same run, and budgets. With --json it is
+// one object.
 //
-// Exit code: 0, or 1 when a budget is missed and --enforce was given, or when the measurement itself failed.
+// The exit code is 1 if the measurement failed, or if --enforce was given and a budget was missed. Otherwise it is 0.
 
 #include <algorithm>
 #include <charconv>

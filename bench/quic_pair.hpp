@@ -1,7 +1,7 @@
 #pragma once
 
-// Two QUIC endpoints in one process, joined by memory instead of sockets, in virtual time: what the endpoint itself
-// costs, without the kernel.
+// Two QUIC endpoints in one process, connected through memory and in virtual time. This measures the cost of the
+// endpoint without that of the kernel.
 
 #include <chrono>
 #include <cstddef>

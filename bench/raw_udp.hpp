@@ -1,6 +1,6 @@
 #pragma once
 
-// The floors of the network benchmarks: plain UDP on loopback with the kernel's offloads, and nothing else.
+// The baseline of the network benchmarks: plain UDP on loopback, with the kernel's offloads.
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 #pragma once
 
-// For bench_relay: the process under test, and clients of it. Each has a blocking socket, over TLS if the relay wants
-// it.
+// The relay process that bench_relay measures, and its clients. Each client has a blocking socket, with TLS if the
+// relay requires it.
 
 #include <fcntl.h>
 #include <gnutls/gnutls.h>

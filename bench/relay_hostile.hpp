@@ -1,11 +1,12 @@
 #pragma once
 
-// For bench_relay: what two well-behaved clients notice of hostile ones. Datagrams go from one to the other at a steady
-// rate, first alone, then beside
-//  - a client that never reads, and one that sends it as much as the relay takes,
-//  - kUnfinished connections that never finish their greeting, each opened again when the relay closes it.
-// The hostile processes have the lowest priority, so that they do not take the processor from the well-behaved ones,
-// but only what the relay itself gives them.
+// Measures how hostile clients of a relay affect two well-behaved ones. Datagrams go from one to the other at a steady
+// rate, first undisturbed, and then beside
+// - a client that never reads, and one that sends it as much as the relay accepts;
+// - kUnfinished connections that never finish their handshake, and are reopened when the relay closes them.
+//
+// The hostile processes run at the lowest priority, so that they do harm only through the relay, and not by taking CPU
+// time.
 
 #include <poll.h>
 #include <sys/resource.h>

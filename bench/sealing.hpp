@@ -1,7 +1,7 @@
 #pragma once
 
-// AES-128-GCM by GnuTLS, the cipher and library of the QUIC endpoint, over each datagram of a batch: the part of QUIC's
-// work that no implementation on this cipher can avoid.
+// Encrypts each datagram of a batch with GnuTLS's AES-128-GCM, as the QUIC endpoint does. No implementation of QUIC can
+// avoid this work, so it is a baseline.
 
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>

@@ -1,18 +1,18 @@
 #pragma once
 
-// The backbone of a fabric, whole: real fabric::Backbones on one real gossip topic (topic_network.hpp). Of a mesh only
-// its gateways are processes, since its other members have no part in the backbone; what its directory would tell the
-// gateways is modelled: a start is known after 300 ms, a death after 3 s, to each gateway a little later than to
-// others.
+// Simulates the backbone, the gossip topic on which the gateways of all meshes meet. It runs real fabric::Backbones on
+// a real topic (topic_network.hpp). Only gateways are simulated. Their directories are a model, which learns of a start
+// after 300 ms and of a death after 3 s, with a small difference between gateways.
 //
-//  1. Meshes start at random moments of `boot_spread`, the gateways of one within a second. The fabric's seeds are the
-//     first gateways of the first three meshes.
-//  2. A gateway joins the topic as JoinBackbone says, through seeds, fellows and gateways that it heard of, and again
-//     every two seconds while it has no neighbour there (a seed is tried for ever).
-//  3. Members that are no gateways die at random, each after member_life in the mean, and are back after member_gap, so
-//     the counts in summaries change as in a mesh that lives.
-//  4. Strangers are nodes of the topic that are no gateways: they hear all, and say what a test has them say.
-//  5. With gateway_life each mesh has a gateway stopped once in that time, by turns, which is back after gateway_gap.
+//  1. Meshes start at random moments within `boot_spread`, and the gateways of one mesh within a second. The seeds of
+//     the fabric are the first gateways of the first three meshes.
+//  2. A gateway joins the topic as JoinBackbone says: through seeds, the other gateways of its mesh, and gateways that
+//     it has heard of. It tries again every two seconds while it has no neighbour there.
+//  3. Members other than gateways die after member_life on average, and return after member_gap. So the counts in
+//     summaries change as they do in a real mesh.
+//  4. Strangers are nodes on the topic that are not gateways. They receive everything, and send what a test tells them
+//     to.
+//  5. If gateway_life is set, each mesh stops one of its gateways in turn at that interval, for gateway_gap.
 
 #include <array>
 #include <cstddef>

@@ -1,13 +1,13 @@
 #pragma once
 
-// The simulator's side of chaos (src/chaos/cluster.hpp): whole nodes in virtual time, which can be hurt, and asked how
-// they see their world.
+// Implements chaos::Cluster (src/chaos/cluster.hpp) with simulated nodes, so that the same fault trials run in virtual
+// time.
 //
 // Rules
-//  1. What nodes say comes from their stacks alone; the truth is that of the world.
-//  2. A contact is a request by name to the other node, whose application answers at once; within a mesh also a ping,
-//     which tells the time at the other side.
-//  3. Simulated nodes have no disks, so a full one is refused.
+//  1. What a node reports comes only from its own stack. The ground truth comes from the simulator.
+//  2. A contact is a request by name, which the receiver answers at once. Within a mesh it also includes a ping, which
+//     returns the peer's time.
+//  3. Simulated nodes have no disks, so the fault of a full disk is refused.
 
 #include <cstdint>
 #include <map>

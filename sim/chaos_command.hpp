@@ -1,7 +1,7 @@
 #pragma once
 
-// The command `grapevine sim chaos`: hurts simulated clusters in each way that src/chaos knows, once for each seed, and
-// says how soon the survivors noticed and how soon all was well again.
+// The command `grapevine sim chaos`. It injects each fault of src/chaos into a simulated cluster, once for each seed,
+// and reports the times to detection and to recovery.
 
 #include <cstdint>
 #include <functional>

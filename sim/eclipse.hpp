@@ -1,11 +1,11 @@
 #pragma once
 
-// Which share of hostile keys an overlay endures: one gossip topic (topic_network.hpp) under an eclipse attack.
+// Measures which share of hostile keys a gossip topic (topic_network.hpp) survives in an eclipse attack.
 //
-// Each honest node has a network of its own. A hostile key passes no broadcast on, takes any number of neighbours,
-// offers itself to every newcomer of which it hears, names only hostile keys when it is asked for peers, and joins a
-// random honest node again and again. Nodes of a mesh also look for honest neighbours in their directory
-// (node/node_strangers.cpp); these do not, so they are no better off than a mesh.
+// Each honest node is in its own network. A hostile key forwards no broadcast and accepts any number of neighbours. It
+// offers itself to every newcomer, names only hostile keys when asked for peers, and keeps joining random honest nodes.
+// Nodes of a real mesh also look for honest neighbours in their directory (node/node_strangers.cpp). These nodes do
+// not, so the result is a lower bound.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,7 @@
 #pragma once
 
-// What happens next in virtual time. Events come out in the order of their times; those of one instant in the order in
-// which they were put in, so that a run depends on nothing but its inputs. An instant before the last one that came out
-// is refused: time never goes back.
+// The simulator's queue of future events, ordered by virtual time. Events with equal times come out in the order of
+// insertion, so a run depends only on its inputs. An event in the past is refused.
 
 #include <cstdint>
 #include <queue>

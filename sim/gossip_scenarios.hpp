@@ -14,11 +14,11 @@
 // - A round broadcasts its messages at one instant and ends when every node has every message, or at round_timeout.
 //   Rounds follow back to back and the overlay carries over. What is still under way counts for the next round.
 //
-// Figures of a round, n nodes, m messages:
+// Results of a round, n nodes, m messages:
 //   deliveries = m (n - 1) - missed
 //   RMR = payload receptions, duplicates included / (deliveries - 1) - 1   (the simulator's formula, with its - 1)
 //   LDH = the largest received round counter of a first copy
-// Figures of a scenario are true means over seeds of the means over rounds. (The original prints the minimum over
+// Results of a scenario are true means over seeds of the means over rounds. (The original prints the minimum over
 // seeds.)
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 #pragma once
 
-// A peer that speaks QUIC correctly and attacks what is above it. Sans-IO: StackWorld runs it on a virtual network, and
-// tests/attacker.cpp on real sockets. What it does is a row of the table in attacks.cpp.
+// A peer that speaks correct QUIC and attacks the protocols above it. attacks.cpp lists the attacks. It is sans-IO:
+// StackWorld runs it on a virtual network, and tests/attacker.cpp on real sockets.
 
 #include <cstdint>
 #include <deque>

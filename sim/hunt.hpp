@@ -1,12 +1,13 @@
 #pragma once
 
-// The command `grapevine sim hunt`: workloads of ever new seeds on all cores, for a time or until it is interrupted.
+// The command `grapevine sim hunt`. It runs random workloads with new seeds on all cores, for a given time or until it
+// is interrupted.
 //
 // Rules
-//  1. A seed that fails is written into the folder as a case (workload_case.hpp) and then made small. Findings that
-//     differ in numbers only are one; further seeds are counted and not made small.
-//  2. What was done is added to the totals in the folder, every kTotalsEvery and at the end, also if interrupted.
-//  3. Without a first seed, the hunt goes on where the last one in that folder ended.
+//  1. A failing seed is saved in the folder as a case (workload_case.hpp), and then shrunk. Failures that differ only
+//     in numbers are duplicates, which are counted but not shrunk.
+//  2. The totals in the folder are updated every kTotalsEvery and at the end, also after an interrupt.
+//  3. If no first seed is given, the hunt continues where the last one in that folder ended.
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// The processes of a hunt. Each tries every jobs-th seed, in a further process for each run, and makes small what it
-// finds.
+// The worker processes of a hunt (hunt.hpp). Each tries its share of the seeds, each in a child process, and shrinks
+// the failures.
 
 #include <sys/types.h>
 

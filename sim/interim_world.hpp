@@ -1,13 +1,12 @@
 #pragma once
 
-// What the backbone replaces: gateways that subscribe to the topic of every other mesh. This is one such topic: its
-// mesh's members, each with a real directory::Directory that says its digests, and listeners, which are the gateways of
-// the other meshes. The topics of a fabric are independent of each other, so its cost is the sum over its meshes.
+// A baseline for the cost of the backbone: a design in which gateways subscribe to the topic of every other mesh. This
+// simulates one such topic. Its members run a real directory::Directory, and the gateways of the other meshes only
+// listen. Topics are independent, so the cost of a fabric is the sum over its meshes.
 //
-// Only what members say of themselves while nothing happens to them is there: no load that changes, no death, no
-// directory exchange. So the cost is the least that this way can have. Members do not read each other's digests, since
-// nothing of what they say would change; listeners read nothing. Members begin to speak when the overlay stands, each
-// at a random moment of the first refresh, so that what follows is the steady state.
+// Only the idle case is simulated: no changes of load, no deaths and no anti-entropy. So the result is a lower bound.
+// Nobody decodes the digests, because that would not change what is sent. Members start to send once the overlay has
+// formed, each at a random moment of the first refresh period.
 
 #include <cstddef>
 #include <cstdint>

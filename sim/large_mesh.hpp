@@ -1,7 +1,7 @@
 #pragma once
 
-// One mesh of whole nodes, of any size, and what it promises at that size: for bench/scale.cpp and the tests. Nodes
-// start one after the other, each with a random earlier one as its seed. Links have 1 to 20 ms each way.
+// A simulated mesh of any size, with checks of what it promises at that size. bench/scale.cpp and the tests use it.
+// Nodes start one after the other, each with a random earlier one as its seed. Links have a latency of 1 to 20 ms.
 
 #include <cstddef>
 #include <cstdint>
@@ -42,7 +42,7 @@ public:
     IdleCost idle(base::Duration time);
     // How often a node has removed a member that was running and on its side.
     [[nodiscard]] std::uint64_t false_removals() const { return false_removals_; }
-    // The sum of a figure over the running nodes.
+    // The sum of a counter over the running nodes.
     [[nodiscard]] std::uint64_t total(std::string_view figure) const;
     [[nodiscard]] StackWorld& world() { return world_; }
 

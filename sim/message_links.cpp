@@ -160,7 +160,7 @@ void MessageWorld::link_up(std::size_t node, std::size_t peer, Role role) {
 void MessageWorld::on_gossip(std::size_t node, std::size_t peer, LinkId id_of_link, GossipMessage& message) {
     Link* link = find_link(node, peer, id_of_link);
     if (link == nullptr) return answer_stranger(node, peer, id_of_link);
-    // The peer's words prove that it accepted, should its answer have been lost or late.
+    // A message from the peer proves that it accepted, should its answer have been lost or late.
     if (link->state == LinkState::dialling) link_up(node, peer, Role::dialler);
     link->heard = now();
     if (message.sequence < link->next_in) return;

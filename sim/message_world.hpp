@@ -1,15 +1,13 @@
 #pragma once
 
-// Nodes at the level of messages: node::Node without QUIC and TLS. Links behave as the stack's do, in the small:
-// - A first message to a peer dials it at its candidate addresses; meanwhile messages wait, at most kWaitingMax. A dial
-//   takes one round trip, is repeated with backoff, and fails after kDialTimeout, or at once where nobody listens.
-// - Messages of a direction arrive in order. What the network loses is sent again with doubling waits, until the link
-// ends.
-// - A link whose peer was not heard for kIdleTimeout is lost. A keep-alive every 5 s is taken for granted where the
-//   network lets it through. A process that does not know the link answers with a reset.
-// - Where both dial at once, the dial of the smaller id is the one that both keep.
-// - An exchange has a connection of its own: its first frame takes a handshake longer, and it fails after
-//   kExchangeTimeout.
+// Simulates node::Node without QUIC and TLS, which is much faster than StackWorld. A model stands in for connections:
+// - The first message to a peer dials its candidate addresses. Up to kWaitingMax messages wait meanwhile. A dial takes
+//   one round trip and is repeated with backoff. It fails after kDialTimeout, or at once if nobody listens.
+// - Messages arrive in order. Lost ones are sent again with exponential backoff until the link ends.
+// - A link is lost when its peer was silent for kIdleTimeout. A keep-alive every 5 s is assumed wherever the network
+//   would let it through. A process that does not know the link answers with a reset.
+// - If both sides dial at once, both keep the connection that the smaller id dialled.
+// - An exchange has its own connection. Its first frame waits for a handshake, and it fails after kExchangeTimeout.
 
 #include <deque>
 #include <map>

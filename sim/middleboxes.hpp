@@ -1,14 +1,15 @@
 #pragma once
 
-// What stands between the machines of a StackWorld: NATs, firewalls that drop UDP, and relays.
+// The NATs, UDP-blocking firewalls and relays between the machines of a StackWorld.
 //
 // Rules
-//  1. A machine is in the public network, or behind one NAT (paths/nat.hpp), which may itself be behind that of a
-//     carrier. Machines behind the same NAT reach each other at their own addresses.
-//  2. Whether a NAT lets a datagram in is decided when that arrives, so that two nodes can punch a hole at one time.
-//  3. A relay has no loss, no order of its own and no limit of size, since its connections are TCP. Every node uses
-//     every relay, of which there are at most as many as a real node keeps connections to (relay/home_relay.hpp).
-// The way through them takes no time; sim/network.hpp has the latency of both legs to a relay.
+//  1. A machine is in the public network or behind a NAT (paths/nat.hpp), which may itself be behind a carrier's NAT.
+//     Machines behind the same NAT reach each other at their private addresses.
+//  2. A NAT filters a datagram when it arrives, not when it is sent, so simultaneous hole punching works.
+//  3. A relay uses TCP, so it neither loses nor reorders, and has no limit of size. Every node uses every relay. There
+//     are at most as many as a real node stays connected to (relay/home_relay.hpp).
+//
+// Middleboxes add no delay. sim/network.hpp has the latency of both legs through a relay.
 
 #include <cstddef>
 #include <cstdint>

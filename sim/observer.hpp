@@ -1,11 +1,11 @@
 #pragma once
 
-// Watches a world from outside: keeps the tracker up from what nodes report, times how long each change takes to be
-// known, counts false deaths and what broadcasts missed.
+// Watches a simulation from outside. It feeds the events of nodes to the tracker (tracker.hpp), measures how long each
+// change takes to spread, and counts false deaths and missed broadcasts.
 //
-// A false death is a report that a node died or went stale (or left) while it ran, was not paused, had said no goodbye,
-// and no partition lay between the two; all that for kSettled at least, so that a report under way when a fault ended
-// is not held against anybody.
+// A false death is a report that a node died, went stale or left, although for at least kSettled it was running, not
+// paused, not leaving, and not partitioned from the reporter. That margin excuses reports that were in flight when a
+// fault ended.
 
 #include <cstddef>
 #include <cstdint>

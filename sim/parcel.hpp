@@ -1,6 +1,6 @@
 #pragma once
 
-// What travels between simulated machines, and what a world schedules for itself.
+// The events of a simulation: packets between machines, and timers.
 
 #include <cstdint>
 #include <optional>

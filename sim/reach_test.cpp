@@ -49,6 +49,12 @@ TEST(Reach, ACauseIsNamedSoonAfterAChange) {
             << "grapevine sim reach --seed " << seed;
 }
 
+TEST(Reach, ADialThatHasJustBegunDoesNotHideTheCauseOfTheLastFailure) {
+    for (const std::uint64_t seed : {608U, 1675U, 1925U})
+        EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
+            << "grapevine sim reach --seed " << seed;
+}
+
 TEST(Reach, AWholeMeshBehindOneRouterIsReached) {
     expect_all_through({.meshes = Meshes::two,
                         .router_b = Router::home,

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a run prints: figures as text for a reader, or one JSON object a line.
+// Prints the results of a run, as text or as one JSON object per line.
 
 #include <string>
 

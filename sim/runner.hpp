@@ -1,11 +1,14 @@
 #pragma once
 
-// Runs one scenario with one seed, judges it, and gives its figures. Equal scenario and seed give equal figures.
+// Runs one scenario with one seed, checks it, and returns its results. The same scenario and seed give the same
+// results.
 //
-// Judged always, besides what the scenario expects: no directory ever holds a node of another mesh; false deaths up to
-// the stated number; at the end every directory equals the truth (the tables themselves are read, not only what was
-// reported) and nobody is under suspicion; no node spins; bounded tables are within their bounds; each ledger agrees
-// with the tables, and is all zero once its process has ended.
+// Besides the scenario's own expectations, every run checks that
+// - no directory ever holds a node of another mesh;
+// - there are no more false deaths than the scenario allows;
+// - at the end, every directory's table equals the ground truth, and nobody is suspected;
+// - no node spins, and no table exceeds its bound;
+// - each ledger agrees with the tables, and is zero once its process has ended.
 
 #include <functional>
 #include <string>

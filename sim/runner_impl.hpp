@@ -1,7 +1,7 @@
 #pragma once
 
-// The inside of run_scenario(): the timeline of steps (runner.cpp), what applications say to each other
-// (runner_traffic.cpp), and the verdict at the end (verdict.cpp).
+// The internals of run_scenario(): the timeline of steps (runner.cpp), the applications' traffic (runner_traffic.cpp),
+// and the final checks (verdict.cpp).
 
 #include <algorithm>
 #include <map>

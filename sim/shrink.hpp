@@ -1,7 +1,7 @@
 #pragma once
 
-// Makes a failing list of steps short: delta debugging (Zeller, Hildebrandt, "Simplifying and Isolating
-// Failure-Inducing Input", 2002), by leaving out ever smaller pieces as long as what is left still fails.
+// Shrinks a failing list of steps by delta debugging (Zeller, Hildebrandt, "Simplifying and Isolating Failure-Inducing
+// Input", 2002): it removes ever smaller pieces while the rest still fails.
 
 #include <cstddef>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Types, keys and addresses of simulated nodes, as long on the wire as real ones.
+// The types, keys and addresses of simulated nodes. They take as many bytes on the wire as real ones.
 
 #include <array>
 #include <cstddef>

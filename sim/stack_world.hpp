@@ -1,12 +1,12 @@
 #pragma once
 
-// Whole nodes: stack::Stack with real QUIC and TLS inside, joined by datagrams. Each machine has one UDP socket; a
-// receive path without GRO, so that every datagram has a fate of its own. Where nobody listens, the kernel answers as
-// Linux does: the sender's socket reports the address as unreachable.
+// Simulates whole nodes: stack::Stack with real QUIC and TLS, connected by datagrams. Each machine has one UDP socket
+// without GRO, so each datagram is lost or delayed by itself. If nobody listens at an address, the sender's socket
+// reports it as unreachable, as on Linux.
 //
-// Between the machines may be NATs, firewalls and relays (middleboxes.hpp). Where there are relays, every node uses
-// them: of two, the even nodes have the first as their home. When its home breaks down, a node takes the other one,
-// after kRelayClosedNotice, or after kRelaySilentNotice if the relay does not even close its connections.
+// There may be NATs, firewalls and relays between the machines (middleboxes.hpp). Every node uses the relays. If there
+// are two, nodes with even numbers have the first as their home. When a home relay fails, its nodes move to the other
+// after kRelayClosedNotice, or after kRelaySilentNotice if it does not close its connections.
 
 #include <functional>
 #include <map>

@@ -11,7 +11,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::size_t kDescriptionMax = 160;  // Of the parser's words, which quote the file as it is.
+constexpr std::size_t kDescriptionMax = 160;  // Of the parser's text, which quote the file as it is.
 
 }  // namespace
 

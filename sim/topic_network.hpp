@@ -1,21 +1,21 @@
 #pragma once
 
-// One gossip topic on a virtual network: a real node::Topic a node, with what its messages cost as bytes on the wire.
-// Discrete events, deterministic in the seed. What a node does with the topic is its owner's (TopicOwner).
+// Simulates one gossip topic. Each node runs a real node::Topic, driven by a TopicOwner, and the bytes on the wire are
+// counted. It is a discrete-event simulation, determined by its seed.
 //
 // The model:
-//  1. Latency is that of sim/network.hpp: constant for a pair. Streams are reliable and in order; nothing is lost but
-//     with a process.
-//  2. The first message between two nodes makes a connection, which takes a round trip more, and lasts until one side
-//     lets go of it; the other learns that one latency later.
-//  3. Nobody says goodbye for a process that is stopped: its peers notice after `death_noticed`, or at their next
-//     message if it runs again by then (a reset). A first message to a node that does not run fails after a round trip
-//     (the port is closed), one to an id that nobody has after `dial_fails`.
-//  4. A node that runs but is not in the topic leaves what comes to its owner, who ignores it as a rule.
+//  1. Latency is constant for each pair (sim/network.hpp). Streams are reliable and ordered; data is lost only when a
+//     process ends.
+//  2. The first message between two nodes opens a connection, which takes an extra round trip. When one side closes it,
+//     the other learns that one latency later.
+//  3. A stopped process sends no goodbye. Its peers notice after `death_noticed`, or by a reset at their next message
+//     if it has restarted. A dial to a stopped node fails after a round trip, and one to an unknown id after
+//     `dial_fails`.
+//  4. If a node has not joined the topic, its messages go to its owner, which usually ignores them.
 //
-// Bytes are those of wire/gossip.hpp: each message as encoded with the length before it, and for each connection and
-// direction the header of the stream. QUIC, UDP and IP are not in them; `datagrams` counts what would carry them:
-// messages of one instant to one peer share datagrams of kDatagramPayload, as the stack packs them.
+// The byte counts are those of wire/gossip.hpp: each encoded message with its length prefix, and each stream's header.
+// They exclude QUIC, UDP and IP. `datagrams` assumes that simultaneous messages to one peer share datagrams of
+// kDatagramPayload, as they do in the stack.
 
 #include <array>
 #include <cstddef>

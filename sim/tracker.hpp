@@ -1,10 +1,9 @@
 #pragma once
 
-// Compares what nodes say that they know with the truth, as it changes. The truth about a pair (a, b): a ought to know
-// b if both run, in one mesh, and no partition lies between them. A restarted node counts as unknown until a node has
-// heard of it anew.
+// Compares the directories of nodes with the ground truth. Node a ought to know node b if both run in the same mesh and
+// no partition separates them. A restarted node counts as unknown to a until a has heard of its new incarnation.
 //
-// Kept as counts, so that an event costs O(1) and a change of a node's state O(nodes).
+// The tracker keeps counts, so an event costs O(1), and a change of a node's state O(nodes).
 
 #include <cstddef>
 #include <vector>

@@ -1,19 +1,18 @@
 #pragma once
 
-// A simulated world: nodes, each on a machine of its own, joined by a Network, in virtual time. Two kinds differ in
-// what they put on the network: MessageWorld drives node::Node with messages, StackWorld drives stack::Stack with
-// datagrams.
+// The base of the simulations: nodes on separate machines, connected by a Network, in virtual time. MessageWorld drives
+// node::Node with messages, and StackWorld drives stack::Stack with datagrams.
 //
 // Rules
-//  1. Equal configuration, seed and calls give equal runs. The trace hash covers time, kind, from, to and size of every
-//     event that was carried out; bytes of TLS are not in it.
-//  2. A machine is off, running, paused (its process is stopped; what arrives waits in a bounded socket buffer) or
-//     gone. crash() ends the process without a word. Its kernel then answers for it (Host::answers: "nobody listens
-//     here") or is silent too (Host::silent).
-//  3. A restart has the same key and address, a new Rng and a new process.
-//  4. After on_deadline(now) a node's next deadline lies after now. A node that breaks this kSpinsMax times on end
-//     spins: that is a fault of the run.
-//  5. Each process has its ledger; at its end everything that was born has ended. Anything else is a fault of the run.
+//  1. The same configuration, seed and calls give the same run. The trace hash covers the time, kind, source,
+//     destination and size of every event, but not the bytes of TLS.
+//  2. A machine is off, running, paused or gone. While it is paused, packets wait in a bounded socket buffer. crash()
+//     ends the process without a goodbye. Its kernel then reports a closed port (Host::answers), or is silent too
+//     (Host::silent).
+//  3. A restarted node has the same key and address, and a new Rng.
+//  4. After on_deadline(now), a node's next deadline must lie after now. Breaking this kSpinsMax times in a row fails
+//     the run.
+//  5. Each process has a ledger, which must be zero when the process ends. Otherwise the run fails.
 //  6. Work takes no time, unless the node is put on a core (cpu.hpp). Then its packets and its timer wait for its turn.
 
 #include <cstdint>

@@ -1,17 +1,17 @@
 #pragma once
 
-// A workload: every public operation of whole nodes, chosen at random by the seed, in two or three meshes of a fabric,
-// one of them closed, while nodes, links and relays are hurt in each way of src/chaos. A judge beside it
-// (workload_judge.hpp) knows what must hold.
+// A randomized test of whole nodes. The seed picks public operations in a fabric of two or three meshes, one of them
+// closed, while the faults of src/chaos hit nodes, links and relays. workload_judge.hpp checks the invariants.
 //
-// A run is a plan, then a calm. The plan is a list of numbered operations, each with its moment and a generator of its
-// own, so that a run without some of them does the others as before: that is how a failing one is shrunk. In the calm
-//  all faults end; then
-//  1. each directory equals the truth, nobody alive is suspected and the overlay of each mesh is one, within kHealMax;
-//  2. each node is answered by any of its own type, itself included, what one publishes reaches its whole mesh, and who
-//     watches the other mesh sees it as it is;
-//  3. nodes leave or crash, and their ledgers are all zero.
-// The same options give the same run, and the same trace hash.
+// A run has two phases. The plan is a list of numbered operations. Each has its own time and random generator, so
+// leaving some out does not change the others, and a failing plan can be shrunk. Then all faults end, and
+//  1. within kHealMax, each directory equals the ground truth, no live node is suspected, and the overlay of each mesh
+//     is connected;
+//  2. each node gets an answer from a node of its own type, publications reach the whole mesh, and watchers see the
+//     other mesh as it is;
+//  3. all nodes leave or crash, and their ledgers are zero.
+//
+// The same options give the same run and the same trace hash.
 
 #include <cstddef>
 #include <cstdint>

@@ -26,7 +26,7 @@ std::size_t size_of(std::uint64_t number) {
 }  // namespace
 
 void Workload::hear(std::size_t node, const stack::Event& event) {
-    const Life self = life(node);
+    const NodeRun self = life(node);
     std::visit(Overloaded{
                    [&](const stack::Left&) { judge_.on_left(self, now()); },
                    [&](const node::DirectoryChanged& e) {
@@ -253,7 +253,7 @@ void Workload::on_flow(std::size_t node, const quic::StreamData& data) {
 }
 
 void Workload::hear(std::size_t node, const quic::Event& event) {
-    const Life self = life(node);
+    const NodeRun self = life(node);
     const auto cut = [&](quic::ConnectionRef connection, quic::StreamRef stream) {
         const auto found = app(node).flows.find({connection, stream});
         if (found != app(node).flows.end()) found->second.cut = true;

@@ -146,7 +146,7 @@ std::uint64_t Workload::request(std::size_t node, const std::string& name, base:
     return id->sequence.value;
 }
 
-void Workload::wait_for(const std::vector<std::pair<Life, std::uint64_t>>& asked, base::Duration limit) {
+void Workload::wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& asked, base::Duration limit) {
     (void)run_until(
         [&] {
             return std::none_of(asked.begin(), asked.end(), [&](const auto& one) {
@@ -164,7 +164,7 @@ void Workload::check_lost_acknowledgements() {
         if (is_running(node) && is_running(node + 1) && members_[node].mesh == members_[node + 1].mesh &&
             (pairs.empty() || members_[pairs.back().first].mesh != members_[node].mesh))
             pairs.emplace_back(node, node + 1);
-    std::vector<std::pair<Life, std::uint64_t>> asked;
+    std::vector<std::pair<NodeRun, std::uint64_t>> asked;
     for (const auto& [asker, other] : pairs)
         asked.emplace_back(life(asker), request(asker, world_.id(other).hex(), kServiceMax));
     wait_for(asked, kServiceMax);
@@ -187,7 +187,7 @@ void Workload::check_service() {
             if (!name.empty()) stack(node).services()->delivery.stop_serving(name, now());
         world_.turn(node);
     }
-    std::vector<std::pair<Life, std::uint64_t>> asked;
+    std::vector<std::pair<NodeRun, std::uint64_t>> asked;
     for (int round = 0; round < 2; ++round)
         for (std::size_t node = 0; node < size(); ++node)
             if (is_running(node))

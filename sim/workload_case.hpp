@@ -1,8 +1,8 @@
 #pragma once
 
-// A workload that failed, as a file: its seed, which gives the nodes and their network, and its operations one by one.
-// Those do not depend on the table of operations any more, so that a case stays what it is when operations are added.
-// The cases in sim/cases are tests: what failed once must hold from then on. docs/simulation.md tells how one is made.
+// A failed workload, saved as a file. It holds the seed, which determines the nodes and their network, and each
+// operation explicitly. So adding an operation to the table does not change saved cases. The cases in sim/cases are
+// regression tests; docs/simulation.md explains how to make one.
 
 #include <string>
 #include <string_view>

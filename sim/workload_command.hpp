@@ -1,7 +1,7 @@
 #pragma once
 
-// The command `grapevine sim workload`: runs workloads, and of one that fails prints the shortest list of operations
-// that still does, with the command that replays it. A case is run twice (workload_search.hpp) and as it is.
+// The command `grapevine sim workload`. If a workload fails, it prints the shortest list of operations that still
+// fails, and the command that replays it. A saved case is run twice and not shrunk (workload_search.hpp).
 
 #include <cstddef>
 #include <iosfwd>

@@ -1,7 +1,7 @@
 #pragma once
 
-// The inside of a workload: the nodes with what their applications have under way, and the tasks that follow from what
-// they hear. Operations are in workload_delivery.cpp, workload_mesh.cpp, workload_links.cpp, workload_faults.cpp,
+// The internals of a workload: the nodes, the pending operations of their applications, and the tasks that their events
+// cause. The operations are in workload_delivery.cpp, workload_mesh.cpp, workload_links.cpp, workload_faults.cpp,
 // workload_middleboxes.cpp and workload_attacks.cpp.
 
 #include <cstdint>
@@ -83,7 +83,7 @@ public:
     App& app(std::size_t node) { return members_[node].app; }
     Member& member(std::size_t node) { return members_[node]; }
     [[nodiscard]] std::size_t size() const { return members_.size(); }
-    [[nodiscard]] Life life(std::size_t node) const { return {node, members_[node].lives}; }
+    [[nodiscard]] NodeRun life(std::size_t node) const { return {node, members_[node].lives}; }
     [[nodiscard]] base::TimePoint now() const { return world_.now(); }
     [[nodiscard]] bool is_running(std::size_t node) const { return world_.power(node) == Power::running; }
     [[nodiscard]] std::vector<std::string> meshes() const;
@@ -123,7 +123,7 @@ private:
     struct Task {
         base::TimePoint at;
         std::uint64_t order = 0;
-        std::optional<Life> life;
+        std::optional<NodeRun> life;
         std::function<void()> run;
         friend bool operator>(const Task& a, const Task& b) { return a.at != b.at ? a.at > b.at : a.order > b.order; }
     };
@@ -164,7 +164,7 @@ private:
     [[nodiscard]] std::string wrong_in_directory(std::size_t node);
     [[nodiscard]] std::string wrong_in_overlay();
     std::uint64_t request(std::size_t node, const std::string& name, base::Duration deadline);
-    void wait_for(const std::vector<std::pair<Life, std::uint64_t>>& asked, base::Duration limit);
+    void wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& asked, base::Duration limit);
     void check_service();
     void check_lost_acknowledgements();
     void check_publications();

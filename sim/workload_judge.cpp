@@ -23,7 +23,7 @@ std::uint8_t pattern_byte(std::uint64_t number, std::size_t at) {
 
 }  // namespace
 
-std::string to_text(const Life& life) {
+std::string to_text(const NodeRun& life) {
     std::string text = "node " + std::to_string(life.node);
     if (life.number > 1) text += " (life " + std::to_string(life.number) + ")";
     return text;
@@ -63,13 +63,14 @@ void WorkloadJudge::find(std::string finding) {
     if (findings_.size() < kFindingsMax) findings_.push_back(std::move(finding));
 }
 
-void WorkloadJudge::begin(Promise kind, const Life& life, std::uint64_t number, base::TimePoint due, std::string what) {
+void WorkloadJudge::begin(Promise kind, const NodeRun& life, std::uint64_t number, base::TimePoint due,
+                          std::string what) {
     const bool fresh = open_.try_emplace({life, {kind, number}}, Owed{due, std::move(what)}).second;
     if (!fresh)
         find(to_text(life) + ": two " + std::string(name(kind)) + "s have the number " + std::to_string(number));
 }
 
-void WorkloadJudge::end(Promise kind, const Life& life, std::uint64_t number, base::TimePoint now) {
+void WorkloadJudge::end(Promise kind, const NodeRun& life, std::uint64_t number, base::TimePoint now) {
     const auto found = open_.find({life, {kind, number}});
     const std::string which = to_text(life) + ": " + std::string(name(kind)) + " " + std::to_string(number);
     if (found == open_.end()) return find(which + " has an outcome, and was not asked for or had one");
@@ -78,16 +79,16 @@ void WorkloadJudge::end(Promise kind, const Life& life, std::uint64_t number, ba
     open_.erase(found);
 }
 
-bool WorkloadJudge::awaits(Promise kind, const Life& life, std::uint64_t number) const {
+bool WorkloadJudge::awaits(Promise kind, const NodeRun& life, std::uint64_t number) const {
     return open_.contains({life, {kind, number}});
 }
 
-void WorkloadJudge::on_crashed(const Life& life) {
+void WorkloadJudge::on_crashed(const NodeRun& life) {
     gone_.insert(life);
     std::erase_if(open_, [&](const auto& item) { return item.first.first == life; });
 }
 
-void WorkloadJudge::on_left(const Life& life, base::TimePoint now) {
+void WorkloadJudge::on_left(const NodeRun& life, base::TimePoint now) {
     end(Promise::goodbye, life, 0, now);
     for (const auto& [key, owed] : open_)
         if (key.first == life)
@@ -96,7 +97,7 @@ void WorkloadJudge::on_left(const Life& life, base::TimePoint now) {
     on_crashed(life);
 }
 
-void WorkloadJudge::on_paused(const Life& life, base::TimePoint until) {
+void WorkloadJudge::on_paused(const NodeRun& life, base::TimePoint until) {
     for (auto& [key, owed] : open_)
         if (key.first == life) owed.due = std::max(owed.due, until + std::chrono::milliseconds(1));
 }
@@ -115,7 +116,7 @@ std::string WorkloadJudge::describe(const Key& key, const Sent& sent) {
     return to_text(sent.from) + ": message " + std::to_string(key.second.sequence.value) + " to " + sent.letter.name;
 }
 
-void WorkloadJudge::submitted(const Life& from, const base::EndpointId& id, const delivery::MessageId& message,
+void WorkloadJudge::submitted(const NodeRun& from, const base::EndpointId& id, const delivery::MessageId& message,
                               Letter letter, base::TimePoint now) {
     begin(Promise::message, from, message.sequence.value, now + letter.options.deadline, "to " + letter.name);
     const Key key{id, message};
@@ -124,7 +125,7 @@ void WorkloadJudge::submitted(const Life& from, const base::EndpointId& id, cons
         find(to_text(from) + ": two messages have one id");
 }
 
-void WorkloadJudge::handled(const Life& by, const delivery::Handle& handle) {
+void WorkloadJudge::handled(const NodeRun& by, const delivery::Handle& handle) {
     const Key key{handle.from, handle.message};
     const auto found = sent_.find(key);
     if (found == sent_.end()) return find(to_text(by) + " was handed a message that nobody sent");
@@ -146,7 +147,7 @@ void WorkloadJudge::handled(const Life& by, const delivery::Handle& handle) {
     last = std::max(last, handle.message.sequence.value);
 }
 
-void WorkloadJudge::answered(const Life& by, const delivery::Handle& handle, delivery::Disposition verdict,
+void WorkloadJudge::answered(const NodeRun& by, const delivery::Handle& handle, delivery::Disposition verdict,
                              base::TimePoint now) {
     const auto found = sent_.find({handle.from, handle.message});
     if (found == sent_.end()) return;
@@ -160,7 +161,7 @@ void WorkloadJudge::answered(const Life& by, const delivery::Handle& handle, del
     if (verdict == delivery::Disposition::refused) found->second.handled_by.erase(by);
 }
 
-void WorkloadJudge::finished(const Life& from, const delivery::Finished& end_, base::TimePoint now) {
+void WorkloadJudge::finished(const NodeRun& from, const delivery::Finished& end_, base::TimePoint now) {
     end(Promise::message, from, end_.message.value, now);
     const auto known = by_sequence_.find({from, end_.message.value});
     if (known == by_sequence_.end()) return;
@@ -177,7 +178,7 @@ bool WorkloadJudge::should_have_learnt(const Sent& sent, base::TimePoint now) co
            now - std::max(*well_since_, sent.done_at) >= kTellMax && !gone_.contains(sent.done_by);
 }
 
-void WorkloadJudge::expect_acknowledged(const Life& from, std::uint64_t sequence) {
+void WorkloadJudge::expect_acknowledged(const NodeRun& from, std::uint64_t sequence) {
     const Key& key = by_sequence_.at({from, sequence});
     const Sent& sent = sent_.at(key);
     if (!sent.end) return find(describe(key, sent) + " has no outcome");

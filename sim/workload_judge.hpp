@@ -1,19 +1,20 @@
 #pragma once
 
-// The model beside a workload: what was promised to the application of each node, and what it heard of that.
+// The oracle of a workload. It records what each application was promised, and compares that with its events.
 //
-// Rules
-//  1. What is asked has exactly one outcome, by its time: a message by its deadline, a query, a ping, the end of a
-//     stream and of a connection likewise. A process that crashes is owed nothing more; one that leaves is owed all of
-//     it before it is gone.
-//  2. A message that ended `acknowledged` was handled, and its handler said so. One that is said not to have been
-//     handled was not, and will not be.
-//  3. No life of a receiver is handed a message twice, and one that is not idempotent is handled by one incarnation at
-//     most.
-//  4. Ordered messages of one life of a sender to one name are handed to a life of a receiver in order.
-//  5. What arrives is what was sent: contents are patterns of their number.
-//  6. Once all is well, a sender learns within kTellMax that its message was handled, as long as the receiver lives.
-// Time is virtual, so that "by its time" is exact. Findings are one line each, at most kFindingsMax.
+// Invariants
+//  1. Each message, lookup, ping, stream and connection has exactly one outcome, by its deadline. A process that
+//     crashes gets no more outcomes. One that leaves gets all of them before it is gone.
+//  2. An `acknowledged` message was handled successfully. A message that is reported as not handled was not, and never
+//     will be.
+//  3. No incarnation of a receiver gets a message twice. At most one incarnation handles a message that is not
+//     idempotent.
+//  4. Ordered messages from one incarnation of a sender to one name reach each incarnation of a receiver in order.
+//  5. Contents arrive unchanged. They are patterns derived from the message's number.
+//  6. After the faults have ended, a sender learns within kTellMax that its message was handled, if the receiver is
+//     alive.
+//
+// Time is virtual, so deadlines are checked exactly. Each finding is one line; there are at most kFindingsMax.
 
 #include <cstdint>
 #include <map>
@@ -34,12 +35,12 @@ inline constexpr std::size_t kFindingsMax = 8;
 inline constexpr base::Duration kTellMax = std::chrono::seconds(10);
 
 // One run of a node's process.
-struct Life {
+struct NodeRun {
     std::size_t node = 0;
     std::uint32_t number = 0;
-    friend auto operator<=>(const Life&, const Life&) = default;
+    friend auto operator<=>(const NodeRun&, const NodeRun&) = default;
 };
-std::string to_text(const Life& life);
+std::string to_text(const NodeRun& life);
 
 // What an application waits for.
 enum class Promise : std::uint8_t { message, query, ping, stream, connection, goodbye };
@@ -59,25 +60,26 @@ bool is_pattern(std::uint64_t number, base::ByteView data, std::size_t offset = 
 
 class WorkloadJudge {
 public:
-    void begin(Promise kind, const Life& life, std::uint64_t number, base::TimePoint due, std::string what);
-    void end(Promise kind, const Life& life, std::uint64_t number, base::TimePoint now);
-    [[nodiscard]] bool awaits(Promise kind, const Life& life, std::uint64_t number) const;
+    void begin(Promise kind, const NodeRun& life, std::uint64_t number, base::TimePoint due, std::string what);
+    void end(Promise kind, const NodeRun& life, std::uint64_t number, base::TimePoint now);
+    [[nodiscard]] bool awaits(Promise kind, const NodeRun& life, std::uint64_t number) const;
     [[nodiscard]] std::size_t open() const { return open_.size(); }
 
-    void on_crashed(const Life& life);
-    void on_left(const Life& life, base::TimePoint now);
+    void on_crashed(const NodeRun& life);
+    void on_left(const NodeRun& life, base::TimePoint now);
     // The process is stopped until then: nothing can end meanwhile.
-    void on_paused(const Life& life, base::TimePoint until);
+    void on_paused(const NodeRun& life, base::TimePoint until);
 
-    void submitted(const Life& from, const base::EndpointId& id, const delivery::MessageId& message, Letter letter,
+    void submitted(const NodeRun& from, const base::EndpointId& id, const delivery::MessageId& message, Letter letter,
                    base::TimePoint now);
-    void handled(const Life& by, const delivery::Handle& handle);
-    void answered(const Life& by, const delivery::Handle& handle, delivery::Disposition verdict, base::TimePoint now);
-    void finished(const Life& from, const delivery::Finished& end, base::TimePoint now);
+    void handled(const NodeRun& by, const delivery::Handle& handle);
+    void answered(const NodeRun& by, const delivery::Handle& handle, delivery::Disposition verdict,
+                  base::TimePoint now);
+    void finished(const NodeRun& from, const delivery::Finished& end, base::TimePoint now);
 
     // No fault is at work any more, and all have found each other again.
     void on_well(base::TimePoint now) { well_since_ = now; }
-    void expect_acknowledged(const Life& from, std::uint64_t sequence);
+    void expect_acknowledged(const NodeRun& from, std::uint64_t sequence);
     // Something that is due before `until`.
     [[nodiscard]] bool awaits_anything(base::TimePoint until) const;
     // Whatever is overdue by now.
@@ -89,10 +91,10 @@ private:
     using Key = std::pair<base::EndpointId, delivery::MessageId>;
     struct Sent {
         Letter letter;
-        Life from;
-        std::map<Life, int> handled_by;
+        NodeRun from;
+        std::map<NodeRun, int> handled_by;
         bool done = false;
-        Life done_by;
+        NodeRun done_by;
         base::TimePoint done_at;
         bool failed = false;
         std::optional<delivery::Finished> end;
@@ -102,7 +104,7 @@ private:
         std::string what;
     };
     struct Lane {
-        Life by, from;
+        NodeRun by, from;
         std::string name;
         friend auto operator<=>(const Lane&, const Lane&) = default;
     };
@@ -110,11 +112,11 @@ private:
     void judge_end(const Key& key, const Sent& sent);
     [[nodiscard]] bool should_have_learnt(const Sent& sent, base::TimePoint now) const;
 
-    std::map<std::pair<Life, std::pair<Promise, std::uint64_t>>, Owed> open_;
+    std::map<std::pair<NodeRun, std::pair<Promise, std::uint64_t>>, Owed> open_;
     std::map<Key, Sent> sent_;
-    std::map<std::pair<Life, std::uint64_t>, Key> by_sequence_;
+    std::map<std::pair<NodeRun, std::uint64_t>, Key> by_sequence_;
     std::map<Lane, std::uint64_t> lanes_;
-    std::set<Life> gone_;
+    std::set<NodeRun> gone_;
     std::optional<base::TimePoint> well_since_;
     std::vector<std::string> findings_;
 };

@@ -12,9 +12,9 @@ using delivery::Disposition;
 using delivery::Ending;
 using delivery::Handled;
 
-const Life kSender{0, 1};
-const Life kReceiver{1, 1};
-const Life kNextLife{1, 2};
+const NodeRun kSender{0, 1};
+const NodeRun kReceiver{1, 1};
+const NodeRun kNextLife{1, 2};
 
 base::TimePoint at(base::Duration since_start) {
     return base::TimePoint{} + since_start;
@@ -40,7 +40,7 @@ protected:
         handle.message = message(sequence);
         return handle;
     }
-    void handled(std::uint64_t sequence, const Life& by = kReceiver) {
+    void handled(std::uint64_t sequence, const NodeRun& by = kReceiver) {
         judge_.handled(by, handle(sequence));
         judge_.answered(by, handle(sequence), Disposition::done, at(1s));
     }

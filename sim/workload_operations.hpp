@@ -1,8 +1,8 @@
 #pragma once
 
-// The one table of what a workload does. Whoever adds a public operation to a node adds it here, or the build fails:
-// scripts/operations_check.py compares the table with the declarations (stack/stack.hpp, grapevine/node.hpp,
-// grapevine/endpoint.hpp) in each build.
+// The table of the operations that a workload can perform. A new public operation of a node must be added here, or the
+// build fails: scripts/operations_check.py compares the table with stack/stack.hpp, grapevine/node.hpp and
+// grapevine/endpoint.hpp.
 
 #include <cstddef>
 #include <cstdint>

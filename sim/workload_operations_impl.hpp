@@ -1,7 +1,7 @@
 #pragma once
 
-// The operations of a workload, as functions of a node that runs and of choices. Each returns what it did, in a few
-// words, or nothing if there was nothing to do. Their table is in workload_operations.cpp.
+// The functions behind the table in workload_operations.cpp. Each acts on a running node, and returns a short
+// description of what it did, or nothing if it could not act.
 
 #include <string>
 

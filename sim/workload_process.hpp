@@ -1,7 +1,7 @@
 #pragma once
 
-// Runs a workload in a process of its own, so that a node that breaks an assertion, crashes or never returns is a
-// finding like any other, which can be replayed and shrunk.
+// Runs a workload in a child process. So a failed assertion, a crash or a hang is an ordinary finding, which can be
+// replayed and shrunk.
 
 #include "sim/workload.hpp"
 

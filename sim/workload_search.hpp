@@ -1,6 +1,6 @@
 #pragma once
 
-// What a search for failing workloads is made of: one try, and making a failing one small.
+// The two steps of a search for failing workloads: running one, and shrinking one that fails.
 
 #include <functional>
 #include <string>

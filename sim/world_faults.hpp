@@ -1,12 +1,11 @@
 #pragma once
 
-// The faults of src/chaos on the nodes and relays of a StackWorld, for the cluster of `grapevine sim chaos` and for the
-// workload.
+// Applies the faults of src/chaos to the nodes and relays of a StackWorld, for `grapevine sim chaos` and for workloads.
 //
 // Rules
-//  1. Several faults may be at work, and each is taken back by itself. Of two that hurt the same link, block the same
-//     way, or divide the network, the later one counts, and the end of either ends both.
-//  2. Simulated machines have no disk: whoever keeps something for their processes fills it up himself.
+//  1. Several faults can be active, and each is reverted separately. If two affect the same link or direction, or both
+//     partition the network, the later one wins, and reverting either ends both.
+//  2. Simulated machines have no disk. A caller that stores state for them simulates a full disk itself.
 
 #include <functional>
 #include <map>

@@ -39,12 +39,17 @@ if(NOT GRAPEVINE_TESTS OR GRAPEVINE_FUZZ)
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_dependencies(tests programs)
+set(slowdown 1)
+if(GRAPEVINE_SANITIZE)
+    set(slowdown 4)
+endif()
+math(EXPR timeout "${slowdown} * 600")
 file(GLOB scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*_test.py")
 foreach(source IN LISTS scripts)
     cmake_path(GET source STEM stem)
     string(REGEX REPLACE "_test$" "" name "${stem}")
     add_test(NAME tests_${name} COMMAND "${Python3_EXECUTABLE}" "${source}" WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    set_tests_properties(tests_${name} PROPERTIES LABELS process TIMEOUT 600 SKIP_RETURN_CODE 77
+    set_tests_properties(tests_${name} PROPERTIES LABELS process TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${GRAPEVINE_TEST_ENVIRONMENT};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 # Those that take a minute or more begin first, so that none of them is left alone at the end.
@@ -52,6 +57,9 @@ foreach(name IN ITEMS console_pages faults nat_mesh console_churn console ledger
     set_tests_properties(tests_${name} PROPERTIES COST 100)
 endforeach()
 # Four minutes alone, and up to ten beside other tests. Each of its parts has a deadline of its own.
-set_tests_properties(tests_console_pages PROPERTIES TIMEOUT 1500)
+math(EXPR timeout "${slowdown} * 1500")
+set_tests_properties(tests_console_pages PROPERTIES TIMEOUT ${timeout})
+# These take minutes of real time, and the simulator tests the same behaviour. `scripts/test --long` runs them.
+set_tests_properties(tests_attack tests_chaos tests_nat_troubles PROPERTIES LABELS "process;long")
 # They measure.
 set_tests_properties(tests_bench PROPERTIES RUN_SERIAL ON)

@@ -49,7 +49,7 @@ struct ConnectionState {
 struct Closing {
     std::string cause;       ///< "application_remote", "idle_timeout", "wrong_peer", ...
     std::uint64_t code = 0;  ///< The application's or QUIC's error code.
-    std::string reason;      ///< The peer's words, untrusted, at most 256 bytes.
+    std::string reason;      ///< The peer's text, untrusted, at most 256 bytes.
 };
 
 /// What an application does with the connections of one ALPN. Implement what you need; it outlives the endpoint.

@@ -1,6 +1,6 @@
 #pragma once
 
-/// Everything: include this, or the parts.
+/// Includes all public headers.
 
 #include "grapevine/endpoint.hpp"  // IWYU pragma: export
 #include "grapevine/loop.hpp"      // IWYU pragma: export

@@ -1,16 +1,15 @@
 #pragma once
 
-/// One event loop. Any number of endpoints and nodes may live on one loop.
+/// An event loop. Any number of endpoints and nodes can run on one loop.
 ///
-/// The thread that runs a loop needs a stack of 256 KiB, beside what callbacks take: packets are put together there.
+/// The thread that runs a loop needs 256 KiB of stack for assembling packets, plus what your callbacks use.
 ///
-/// Threads: a loop, what lives on it, and all callbacks belong to the thread that runs it. Before and after that, one
-/// thread at a time may use them. From any other thread only these may be called: Loop::post() and stop(), everything
-/// of a NodeHandle (Node::handle()), and an Answerer. Any other call from there ends the program with a line that names
-/// the function.
+/// Threads: a loop, the objects on it and all callbacks belong to the thread that runs it. While it does not run, one
+/// thread at a time may use them. Other threads may call only Loop::post(), Loop::stop(), a NodeHandle (Node::handle())
+/// and an Answerer. Any other call from another thread ends the program with a message that names the function.
 ///
-/// Exceptions: what a callback of yours throws ends that callback and nothing else. It is told in the log and counted
-/// (`loop.exceptions`); a handler that throws has failed its message.
+/// Exceptions: an exception from one of your callbacks ends only that callback. It is logged and counted
+/// (`loop.exceptions`). If a handler throws, its message fails.
 
 #include <chrono>
 #include <cstdint>

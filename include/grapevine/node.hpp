@@ -84,9 +84,8 @@ struct NodeOptions {
     /// without overload that is 5 s. This holds if one of its neighbours survives and still hears others, and round
     /// trips take less than 160 ms. docs/failure-detection.md has the other cases.
     ///
-    /// Topics look for
-    /// spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends after 30
-    /// intervals, or after the peer's timeout if that is shorter.
+    /// Topics look for spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends
+    /// after 30 intervals, or after the peer's timeout if that is shorter.
     std::chrono::milliseconds probe_interval{1000};
     /// What everybody may use although the mesh is closed: any of `alpns`, and gossip topics (64 hex characters, lower
     /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
@@ -139,7 +138,7 @@ struct NodeEvent {
 /// Something that is wrong with a node while it lasts; docs/health.md has the codes, and what to do.
 struct Issue {
     std::string code;       ///< "no_neighbor": for programs; never renamed.
-    std::string subject;    ///< What it is about: an id, an address, a path. May be empty.
+    std::string subject;    ///< What it is about: an id, an address, a file. May be empty.
     std::string text;       ///< One sentence for people.
     bool critical = false;  ///< The node does not do what it was started for. Otherwise something needs attention.
     std::chrono::milliseconds age{0};
@@ -207,7 +206,7 @@ struct DeliveryOptions {
 
 /// With its sender's id, it names a message for ever.
 struct MessageId {
-    std::uint64_t incarnation = 0;  ///< One life of the sender's process, drawn at random when it starts.
+    std::uint64_t incarnation = 0;  ///< One incarnation of the sender's process, drawn at random when it starts.
     std::uint64_t sequence = 0;     ///< Counts from 1 in each incarnation.
     friend auto operator<=>(const MessageId&, const MessageId&) = default;
 };
@@ -346,7 +345,7 @@ public:
     /// Called once when an issue begins and once when it has ended; the node logs both in any case.
     void on_issue(std::function<void(const IssueEvent&)> listener);
     /// Watches the directory of another mesh of the fabric through one gateway of it (docs/delivery.md): it tells what
-    /// it knows, each member's words as they were signed, so that it can withhold but not forge. Another gateway
+    /// it knows, each member's digest as it was signed, so that it can withhold but not forge. Another gateway
     /// follows when one ends, falls silent or breaks a rule. Of a closed mesh a ticket to visit it is needed. Errors:
     /// invalid (no name of a mesh, or the own one) and exhausted (16 watched already). Watching twice is watching.
     Status watch_mesh(std::string_view mesh);

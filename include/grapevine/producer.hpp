@@ -1,16 +1,17 @@
 #pragma once
 
-/// A producer: submits messages to a name at a rate, for load and for measurements, and reckons up how each ended.
+/// A load generator. It submits messages to a name at a given rate, and counts their outcomes and latencies.
 ///
 /// Rules
-///  1. The load is open loop: the rate and the start say when each message is due, whatever the answers do. Its latency
-///     counts from that moment, so that a message that had to wait for its turn shows the wait (coordinated omission is
-///     not hidden). At more than 1,000 a second, those of one millisecond are due together at its beginning.
-///  2. At most `unanswered_max` are under way. What is due beyond that, or while the node takes no more, is submitted
-///     later; what is left of it at the end was never submitted, and is told as such.
-///  3. With rate 0 the loop is closed: always `unanswered_max` under way, and latency counts from the submission.
-///  4. After its time it submits nothing more and waits for the last outcomes. Each message has exactly one, by its
-///     deadline: what has none two seconds later counts as lost.
+///  1. The load is open loop: the rate alone decides when each message is due. Latency counts from that moment, so it
+///     includes the time that a message waited for its turn (no coordinated omission). Above 1,000 messages a second,
+///     those of one millisecond are all due at its start.
+///  2. At most `unanswered_max` messages are in flight. Further ones, and those that the node does not accept, are
+///     submitted later. Any that are left at the end are reported as not submitted.
+///  3. With rate 0 the load is closed loop: `unanswered_max` messages are always in flight, and latency counts from
+///     submission.
+///  4. When its time is over, the producer waits for the last outcomes. A message that has none two seconds after its
+///     deadline counts as lost.
 
 #include <array>
 #include <chrono>

@@ -1,6 +1,6 @@
 #pragma once
 
-/// Streams of bytes between nodes, opened by name: ordered, reliable, both ways, with back-pressure.
+/// Byte streams between nodes, opened by name. They are ordered, reliable and bidirectional, and have back-pressure.
 
 #include <chrono>
 #include <cstddef>

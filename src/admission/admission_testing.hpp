@@ -1,6 +1,6 @@
 #pragma once
 
-// What the tests and the fuzzer of this folder share: fixed keys, tickets by small numbers, and effects by kind.
+// Helpers for the tests and the fuzzer of this folder: fixed keys, numbered admission tickets, and effects by kind.
 
 #include <algorithm>
 #include <cstdint>

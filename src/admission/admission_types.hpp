@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of admission: the policy of one mesh, who asks, what is answered, and what follows from it.
+// The types of admission to a closed mesh: policies, requests, decisions and effects.
 
 #include <array>
 #include <chrono>

@@ -1,7 +1,7 @@
 #pragma once
 
-// The side of the authority: what the holder of a mesh's secret key makes, away from any node. Pure functions; the
-// key's file and the clock are the caller's.
+// What the authority of a closed mesh signs: admission tickets and revocation lists. These are pure functions; the
+// caller provides the key and the time.
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The wall time of tickets: seconds since the epoch, for people and compared with a clock.
+// Formats the expiry times of admission tickets, which are Unix seconds, and compares them with the wall clock.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 
-// One ticket against the rules of a closed mesh: a pure function but for the memo of verified signatures.
+// Checks one admission ticket against the policy of a closed mesh. Its only state is the cache of verified signatures.
 
 #include <string_view>
 

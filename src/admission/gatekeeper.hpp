@@ -1,39 +1,35 @@
 #pragma once
 
-// The policy of one mesh, applied: who is admitted as what until when, and who is no longer.
+// Decides who is admitted to a mesh, in which role and until when. A closed mesh has an authority, an offline key that
+// signs admission tickets. A peer whose ticket is accepted holds a *grant*.
 //
-// Rules, with their reasons:
-//  1. An open mesh (no authority) admits everybody, as a member or as a visitor. A closed one admits whoever shows a
-//     ticket of its authority that passes every check (examination.hpp). Nothing else decides: not the address, not the
-//     sender of a hello, not what was granted before.
-//  2. Why somebody was denied is counted by cause and said to this node's log; the one denied hears kDenialText.
-//  3. A ticket that was verified is not verified again (base/verification_memo.hpp): a hello that is repeated costs a
-//     hash. The memo knows bytes and signatures only; everything else is checked each time, so nothing it remembers
-//     outlives an expiry, a revocation or a policy.
-//  4. The table of holders knows who was granted what, until release(). A closed mesh with a full table admits nobody
-//     new, since whom it does not know it could not put out. An open mesh admits, counts it (`unrecorded`), and when it
-//     is closed later those without a grant (find()) are for the caller to close.
-//  5. A list of revocations counts if the authority signed it and its version is higher than that of the list known:
-//     versions alone decide, whatever any clock says. The same version with other content is refused and counted, so
-//     that no two lists take turns. A node that knows no list yet takes an old one until it meets the newer: whoever
-//     keeps a list over a restart hands it to on_revocations() first.
-//  6. Expiry is the one thing that the wall clock decides. The deadline is computed from the difference to it, at most
-//     recheck_max ahead, so that a clock that is set forward is obeyed within that time; one that is set back makes
-//     grants last longer and nothing else.
-//  7. A policy is replaced as a value, or not at all: one with an unusable own ticket changes nothing, unless the
-//     ticket is the one that the node has already: who was put out must still be able to trust another authority. If an
-//     authority does not count any more, each grant is judged again by the ticket that was shown. A list of another
-//     authority is forgotten; in an open mesh the list is kept unused, so that closing it again does not forget who was
-//     revoked.
-//  8. While a mesh changes its authority, the tickets of two count. Each authority revokes its own tickets only, by a
-//     list of its own: one whose key leaked must not put out whom the other admits.
-//  9. An own ticket that others would refuse is an error at once that names the rule, and is reported (OwnTicketLost)
-//     when it ends later, and in time before that (OwnTicketEnds): a node must not fall silent without saying why.
-// 10. Whoever shows a ticket that an authority of this mesh signed for it may read why that does not admit it: it was a
-//     member, and must know what to ask for. Nobody else is told more than kDenialText.
+// Rules
+//  1. An open mesh has no authority, and admits everybody as a member or a visitor. A closed mesh admits a peer only by
+//     a ticket that passes every check (examination.hpp). Addresses and earlier grants do not matter.
+//  2. The cause of a denial is counted and logged here. The peer is told only kDenialText.
+//  3. A signature is verified only once (base/verification_memo.hpp), so a repeated hello costs a hash. Expiry,
+//     revocation and policy are checked every time.
+//  4. A grant stays in the table of holders until release(). If the table is full, a closed mesh admits nobody new,
+//     because it could not expel a peer that it has not recorded. An open mesh admits the peer and counts it
+//     (`unrecorded`). If it is closed later, the caller disconnects the peers that have no grant (find()).
+//  5. A revocation list is accepted if the authority signed it and its version is higher than the known one. Another
+//     list with the same version is refused and counted. A node without a list accepts even an old one, so a caller
+//     that has stored a list passes it to on_revocations() first.
+//  6. The wall clock decides only expiry. Deadlines are at most recheck_max ahead, so a clock that is set forward takes
+//     effect within that time. A clock that is set back only makes grants last longer.
+//  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
+//     already: an expelled node must still be able to trust a new authority. When an authority is no longer trusted,
+//     each grant is checked again, and its revocation list is dropped. An open mesh keeps the list, in case it is
+//     closed again.
+//  8. While a mesh changes its authority, the tickets of both are accepted. Each authority can revoke only its own
+//     tickets, so a leaked key cannot expel the peers that the other admits.
+//  9. An own ticket that peers would refuse is an error that names the rule. OwnTicketEnds warns before the own ticket
+//     expires, and OwnTicketLost reports when it has become invalid.
+// 10. As an exception, a peer whose ticket was signed by this mesh's authority is told why it is denied. It was a
+//     member, and needs to know what to ask for.
 //
-// Bounds are in Config. The cost of an input is that of one verification at most, but for a new list and a new policy,
-// which walk the holders. How often a peer may cause one is for rate_limits.hpp.
+// The bounds are in Config. An input costs at most one signature check; a new list or policy also walks the holders.
+// rate_limits.hpp limits how often a peer can cause a check.
 
 #include <cstdint>
 #include <map>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Questions to a gatekeeper in one line each, for its tests. "broker" asks unless another type is said, and both clocks
-// have gone on by `since`.
+// One-line calls of a Gatekeeper, for its tests. The default node type is "broker", and both clocks have advanced by
+// `since`.
 
 #include <optional>
 #include <string>

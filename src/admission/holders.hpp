@@ -1,8 +1,8 @@
 #pragma once
 
-// Who holds a grant, so that they can be named when it ends. Bounded by use: members_max and visitors_max. Full: a
-// newcomer is not taken, since to displace one would be to forget whom to put out; whoever is let in without being
-// taken is for the caller to decide and to count.
+// The table of peers that hold a grant, so that they can be expelled when it ends. It holds members_max members and
+// visitors_max visitors. A full table refuses a newcomer, because a displaced peer could no longer be expelled. The
+// caller decides whether to let such a newcomer in, and counts it.
 
 #include <algorithm>
 #include <array>

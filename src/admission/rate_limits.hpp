@@ -1,18 +1,17 @@
 #pragma once
 
-// How much a peer may send of each class of frames: token buckets by peer and class, for a member, a visitor and an
-// outsider alike. Without a clock, a deadline or an effect: whoever has a frame asks before reading it.
+// Token buckets that limit how many frames of each class a peer may send. They apply to members, visitors and outsiders
+// alike. The caller asks before it decodes a frame.
 //
-// Rules, with their reasons:
-//  1. A frame over its limit is refused before anything is done for it, and counted by its class.
-//  2. Buckets outlive a peer's connections, so that to come again is no way to a fresh one.
-//  3. The table holds peers_max peers. When it is full, the peer idle for the longest time makes room if all of its
-//     buckets are full again, since then forgetting it changes nothing. Otherwise it stays, and all who have no place
-//     share one set of buckets: they get what one peer would get, the excess is refused, and no peer that has a place
-//     is touched by however many new ids somebody makes.
+// Rules
+//  1. A frame over its limit is refused before any work is done for it, and counted by class.
+//  2. Buckets outlive connections, so reconnecting does not refill them.
+//  3. The table holds peers_max peers. When it is full, the longest idle peer is evicted if all its buckets have
+//     refilled. Otherwise, all peers without an entry share one set of buckets. So an attacker with many keys gets the
+//     rate of one peer, and does not affect the peers in the table.
 //
-// The defaults are several times what an honest peer sends, and our own choice. Their buckets fill within seconds, so
-// that an idle peer soon makes room. No rate is below one a second.
+// The defaults are our own choice, several times what an honest peer sends. Buckets refill within seconds, and no rate
+// is below one a second.
 
 #include <array>
 #include <cstddef>
@@ -34,7 +33,7 @@ enum class FrameClass : std::uint8_t {
     exchange,        // Turns of a directory exchange.
     signed_message,  // Of gossip, and of the backbone.
     revocations,     // Each may cost a verification, and nobody needs to say one often.
-    question,        // Where somebody is.
+    lookup,          // Where somebody is.
     delivery,        // A message, its outcome, a window.
     stream,          // One that carries a large message, or was opened by an application.
     watch,           // A stream by which a whole directory is told.
@@ -51,7 +50,7 @@ inline constexpr FrameLimits kFrameLimits{{
     {64, 256},         // exchange
     {1000, 4000},      // signed message
     {1, 8},            // revocations
-    {200, 1000},       // question: a gateway asks for its whole mesh
+    {200, 1000},       // lookup: a gateway asks for its whole mesh
     {100000, 200000},  // delivery: more than a node can handle; its windows are what holds a sender back
     {50, 200},         // stream
     {1, 4},            // watch

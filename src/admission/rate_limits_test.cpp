@@ -43,13 +43,13 @@ std::uint64_t of(const std::array<std::uint64_t, kFrameClasses>& counts, FrameCl
 TEST(RateLimits, EachPeerAndClassHasABurstAndARate) {
     RateLimits limits(config_of(8));
     EXPECT_EQ(taken(limits, 1, FrameClass::hello, 0s), 2U);
-    EXPECT_EQ(taken(limits, 1, FrameClass::question, 0s), 2U) << "another class";
+    EXPECT_EQ(taken(limits, 1, FrameClass::lookup, 0s), 2U) << "another class";
     EXPECT_EQ(taken(limits, 2, FrameClass::hello, 0s), 2U) << "another peer";
     EXPECT_EQ(taken(limits, 1, FrameClass::hello, 999ms), 0U);
     EXPECT_EQ(taken(limits, 1, FrameClass::hello, 1s), 1U);
     EXPECT_EQ(of(limits.counters().allowed, FrameClass::hello), 5U);
     EXPECT_EQ(of(limits.counters().refused, FrameClass::hello), 8U + 8 + 10 + 9);
-    EXPECT_EQ(of(limits.counters().refused, FrameClass::question), 8U);
+    EXPECT_EQ(of(limits.counters().refused, FrameClass::lookup), 8U);
     EXPECT_EQ(limits.counters().crowded, RateCounters{}.crowded);
 }
 

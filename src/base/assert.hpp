@@ -1,6 +1,7 @@
 #pragma once
 
-// Assertions for our own bugs: on in every build, abort with context, never reachable from input.
+// Assertions for our own bugs. They are on in every build, and abort with a message. No input may be able to trigger
+// one.
 
 namespace grapevine::base {
 

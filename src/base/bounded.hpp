@@ -1,7 +1,7 @@
 #pragma once
 
-// Containers with a limit. Full is a value that the caller handles and counts, never growth. Iteration follows
-// insertion (IndexedSet, BoundedQueue) or key order (BoundedMap), so that a replay sees the same order everywhere.
+// Containers with a fixed capacity. The caller handles and counts a failed insertion. Iteration is in the order of
+// insertion (IndexedSet, BoundedQueue) or of keys (BoundedMap), so that simulations are reproducible.
 
 #include <algorithm>
 #include <cstddef>

@@ -1,13 +1,12 @@
 #pragma once
 
-// What is still to be done: one queue, first in, first out, of effects of several kinds.
+// A FIFO queue of effects of several kinds, which turns chains of effects into a loop instead of nested calls.
 //
-// Cores put what they want into the vector of their kind, wanted<Kind>(). post() makes that one step at the end of the
-// queue, and run_first() carries out the oldest step. What the cores want meanwhile is a step to come, so that no chain
-// of effects is a chain of calls. With each step the queue keeps a note of the owner's.
+// A protocol core appends its effects to the vector wanted<Kind>(). post() moves them to the end of the queue as one
+// step, and run_first() carries out the oldest step. Effects that arise meanwhile become later steps. Each step carries
+// a note that the owner defines.
 //
-// The memory of small vectors is used again, so that a step costs no allocation. A kind that is no vector is posted by
-// push() alone.
+// Small vectors are reused, so a step costs no allocation. A kind that is not a vector is queued with push().
 
 #include <cstddef>
 #include <deque>

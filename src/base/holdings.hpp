@@ -1,8 +1,8 @@
 #pragma once
 
-// Who gives way when peers together hold too many bytes (strangers.hpp): of the network that holds the most, the host
-// that holds the most, and of its holdings the largest. So many small ones of one attacker cannot push out a large one
-// of somebody else.
+// Chooses which buffer to drop when peers together hold too much memory (strangers.hpp). It picks the network that
+// holds the most, then its largest host, then that host's largest buffer. So an attacker's many small buffers cannot
+// displace another peer's large one.
 
 #include <algorithm>
 #include <cstddef>

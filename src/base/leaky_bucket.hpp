@@ -1,7 +1,7 @@
 #pragma once
 
-// How much has happened lately, in one time point (Turner: "New directions in communications", 1986). Each event adds
-// some time, and the level falls as time passes. So it rises while events come faster than one in that time.
+// A leaky bucket that measures recent activity, stored as one time point (Turner: "New directions in communications",
+// 1986). Each event adds some time to the level, and the level falls as time passes.
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Lines of a text, for readers that must bound them before a parser sees them.
+// Splits a text into lines, so that their length can be checked before they are parsed.
 
 #include <algorithm>
 #include <cstddef>

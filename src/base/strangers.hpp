@@ -1,11 +1,11 @@
 #pragma once
 
-// What peers may cost that have proven nothing: all such limits, and the two tools that keep them. docs/security.md
-// says what they achieve.
+// All limits on what unproven peers may cost, and the two classes that enforce them. docs/security.md describes what
+// they achieve.
 //
-// A key is free, so a limit for each key stops nobody. An address at which one can receive is not free. So these limits
-// count by *host* (an IPv4 address, or an IPv6 /64) and by *network* (a /24, or a /48). The numbers are our own choice:
-// a thousand honest nodes of one host, which all join through one node at the same moment, stay within them.
+// Keys cost nothing, so a limit per key stops nobody. An address at which one can receive does cost something. So these
+// limits count per *host* (an IPv4 address, or an IPv6 /64) and per *network* (a /24, or a /48). The numbers are our
+// own choice: a thousand honest nodes on one host can join through one node at the same moment.
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 #pragma once
 
-// A flood limit in one time point: the generic cell rate algorithm (ITU-T I.371), which equals a token bucket. The
-// bucket begins full. It does not keep its limit, so that thousands of buckets share one.
+// A token bucket, stored as one time point: the generic cell rate algorithm (ITU-T I.371). It starts full. The limit is
+// passed to each call, so that thousands of buckets can share one.
 
 #include <algorithm>
 #include <chrono>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Whole units of a duration; the rest is cut off.
+// Converts a duration to whole units, rounding towards zero.
 
 #include <chrono>
 #include <cstdint>

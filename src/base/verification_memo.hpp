@@ -1,9 +1,10 @@
 #pragma once
 
-// What was verified already: a bounded set of BLAKE3 hashes of signed messages whose signature held. The nodes of one
-// process share one, so that a signed message which reaches all of them is verified once (an Ed25519 verification costs
-// fifty times a hash). Holding a hash here proves nothing about other bytes: a forger would need a collision. Not
-// thread-safe; belongs to the loop whose nodes use it, and outlives them. Full: the oldest is forgotten.
+// A bounded cache of the BLAKE3 hashes of messages whose signatures were verified. The nodes of a process share one, so
+// a message that reaches all of them is verified once; a verification costs fifty times as much as a hash. To abuse the
+// cache, a forger would need a hash collision. When it is full, the oldest entry is dropped.
+//
+// Not thread-safe. It belongs to the loop whose nodes use it, and must outlive them.
 
 #include <cstddef>
 #include <cstdint>

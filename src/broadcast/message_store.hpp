@@ -1,10 +1,11 @@
 #pragma once
 
-// What a topic remembers of the messages it has had: ids for a long time, to know duplicates, and whole messages for a
-// shorter one, to answer grafts. Both end by age, by count and, for whole messages, by bytes; the oldest goes first.
+// The messages that a topic has received. Ids are kept for a long time, to detect duplicates. Whole messages are kept
+// for a shorter time, to answer grafts. Both are limited by age and count, and messages also by bytes. The oldest is
+// dropped first.
 //
-// Expiry is lazy and coarse. Look-ups ignore what is too old at once; memory is given back at deadlines that fall on
-// multiples of kEvictionGrid, so that an idle node wakes rarely, and an empty store has no deadline at all.
+// Lookups ignore expired entries at once, but memory is freed only at multiples of kEvictionGrid. So an idle node wakes
+// rarely, and an empty store has no deadline.
 
 #include <cstddef>
 #include <cstdint>
@@ -73,7 +74,7 @@ private:
     struct Cached {
         std::optional<wire::Gossip> message;  // Absent: too large.
         TimePoint at;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
     // How many messages came after this one.
     [[nodiscard]] std::optional<std::size_t> newer_than(const MessageId& id) const;

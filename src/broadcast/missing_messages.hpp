@@ -1,12 +1,11 @@
 #pragma once
 
-// The messages that peers announced (IHave) and that have not come yet: who announced each, in order, and when to ask
-// for it (Plumtree, section 3.4: the missing history and its timers).
+// The messages that peers have announced with IHave and that have not arrived, with their announcers and the time to
+// ask for each (Plumtree, section 3.4).
 //
-// Rules:
-// - An entry lives until its message comes, its announcers are all asked in vain, or all of them are gone.
-// - Bounded in ids, in announcers an id, and in ids that one peer may open, so that a peer that announces what does not
-//   exist cannot crowd out the others. Full means refused.
+// An entry ends when its message arrives, when all announcers were asked in vain, or when all of them are gone. There
+// are limits on ids, on announcers per id, and on ids per peer, so a peer that invents ids cannot crowd out the others.
+// An announcement over a limit is refused.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,37 +1,37 @@
 #pragma once
 
-// Plumtree (Leitão, Pereira, Rodrigues: "Epidemic broadcast trees", SRDS 2007), on the wire of iroh-gossip 0.101 and
-// with its behaviour. Messages travel whole over eager links, which come to form a tree, and by announcement over lazy
-// links, which repair it.
+// Plumtree (Leitão, Pereira, Rodrigues: "Epidemic broadcast trees", SRDS 2007), compatible with iroh-gossip 0.101.
+// Messages are pushed over *eager* links, which come to form a spanning tree. Over *lazy* links only their ids are
+// announced, which repairs the tree.
 //
-// Sans-IO: inputs take `now` and append effects; one deadline is pulled and none is left when nothing is remembered.
+// It is sans-IO: inputs take `now` and append effects. There is no deadline while nothing is stored.
 //
-// A message's id is the BLAKE3 of its content: two equal contents within the id retention are one message.
+// The id of a message is the BLAKE3 hash of its content, so equal contents count as one message while the id is stored.
 //
-// Rules (section 3 of the paper unless said otherwise):
-// - A new neighbour is eager. A duplicate makes its sender lazy and is answered by Prune; Prune makes its sender lazy.
-// - An announced message that does not come within graft_timeout_1 is asked for by Graft, announcer after announcer,
-//   graft_timeout_2 apart; asking and being asked makes the link eager.
-// - Optimisation: if a message came over at least optimization_threshold hops more than somebody announced, the
-//   announcer becomes eager and the sender lazy.
-// - Scope `neighbors` goes to eager links only and is neither remembered nor forwarded (iroh).
-// Different from iroh, invisible on the wire:
-// - Only neighbours have a link. A late Prune or Graft of a former neighbour creates none, and its announcements are
-//   ignored; a Graft is still answered with the message.
-// - A spare neighbour of a node that is in a working tree (it has eager links and had messages lately), or that has
-//   eager_enough eager links, starts lazy: messages reach it already, and an eager start would cost duplicates until
-//   both ends prune.
-// - A message that comes less than optimization_quiet after another one changes no link by optimisation. Its hops tell
-//   of its own author; with many authors at once each would bend the one tree its way, and the hops of all would grow.
-// - A message goes neither whole nor announced to a peer that announced it with no more hops than our copy made: it
-//   has it and is as near to the author. To one that is further away it goes as ever, so that the Prune settles the
-//   link.
-// - A new neighbour is told of the messages of the last catch_up_age, as a lazy peer is. So a node that was cut off for
-//   a moment gets what it lacks, whoever takes it in, and a newcomer the latest few; who has them asks for nothing.
-//   If a newcomer's first neighbour tells it of more than newcomer_fetches_max, it asks for none.
+// From section 3 of the paper:
+// - A new neighbour is eager. A duplicate makes its sender lazy and is answered with Prune. Prune makes its sender
+//   lazy.
+// - If an announced message does not arrive within graft_timeout_1, its announcers are asked with Graft,
+//   graft_timeout_2 apart. A Graft makes the link eager at both ends.
+// - Optimisation: if a message took at least optimization_threshold more hops than an announcement of it, the announcer
+//   becomes eager and the sender lazy.
+//
+// From iroh: a message with the scope `neighbors` goes over eager links only, and is neither stored nor forwarded.
+//
+// Differences from iroh, all compatible on the wire:
+// - Only neighbours have a link. A late Prune or Graft from a former neighbour creates none, and its announcements are
+//   ignored. Its Graft is still answered.
+// - A spare neighbour starts lazy if this node has eager_enough eager links, or has some and received messages lately.
+//   An eager start would only cause duplicates.
+// - Optimisation is skipped for a message that follows another within optimization_quiet. With many authors at once,
+//   each would bend the tree towards itself, and all paths would get longer.
+// - A message is not sent or announced to a peer that announced it with at most as many hops as our copy. A peer that
+//   is further away gets it as usual, so that its Prune settles the link.
+// - A new neighbour is sent the ids of the messages of the last catch_up_age, so a node that was briefly cut off gets
+//   what it missed. A newcomer whose first neighbour announces more than newcomer_fetches_max asks for none.
 // - Grafts and batches of announcements wait longer while this node is short of CPU time (base/timeout.hpp).
-// - An id that does not match its content is dropped and counted, its sender's link unchanged.
-// - Hop counts saturate. What would not fit a frame after the count grew is not forwarded, and counted.
+// - A message whose id does not match its content is dropped and counted. The link does not change.
+// - Hop counts saturate. A message that no longer fits a frame with its new count is counted and not forwarded.
 // - All tables are bounded; see the limits here, in message_store.hpp and in missing_messages.hpp.
 
 #include <cstddef>

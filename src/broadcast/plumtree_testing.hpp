@@ -1,6 +1,6 @@
 #pragma once
 
-// One Plumtree, peers named by numbers, and its effects as values.
+// A test fixture: one Plumtree, numbered peers, and the effects of the last input.
 
 #include <memory>
 #include <string>

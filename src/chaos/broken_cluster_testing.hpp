@@ -1,7 +1,7 @@
 #pragma once
 
-// A cluster in front of another one, of which something does not work. With it, tests show that a trial can fail: where
-// faults do nothing, and where detectors see nothing.
+// Wraps a cluster and breaks a part of it, so that faults do nothing or detectors see nothing. Tests use it to show
+// that a trial can fail.
 
 #include <map>
 #include <stdexcept>

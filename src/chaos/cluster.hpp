@@ -1,14 +1,14 @@
 #pragma once
 
-// A cluster that can be hurt: nodes of any number of meshes, simulated or real processes. Calls are synchronous: the
-// simulator advances virtual time, and the world of processes waits for real.
+// The interface to a cluster into which faults are injected. Its nodes are simulated or real processes, in any number
+// of meshes. Calls are synchronous: the simulator advances virtual time, and a real cluster waits.
 //
 // Rules for an implementation
-//  1. nodes() is the truth as the operating system or the simulator has it, never what a node says.
-//  2. apply() does all of a fault or nothing. Several faults may be at work at one time.
-//  3. revert() ends all faults and starts again whoever ran before. Doing it twice changes nothing. Where the process
-//     that applied them dies, the faults end by themselves within seconds.
-//  4. ask() and contact() speak with the nodes alone, and never look at what apply() has done.
+//  1. nodes() returns the ground truth of the operating system or the simulator, never what a node reports.
+//  2. apply() is atomic. Several faults can be active at a time.
+//  3. revert() ends all faults and restarts the nodes that ran before. It is idempotent. If the process that applied
+//     the faults dies, they end within seconds.
+//  4. ask() and contact() use only what nodes report, and never look at what apply() has done.
 
 #include <cstdint>
 #include <optional>

@@ -69,10 +69,10 @@ std::string served_relay(const Member& member) {
     return {};
 }
 
-std::vector<Question> questions(const Fault& fault, const std::vector<Node>& nodes,
-                                const std::vector<std::pair<std::string, View>>& views) {
+std::vector<Check> checks_for(const Fault& fault, const std::vector<Node>& nodes,
+                              const std::vector<std::pair<std::string, View>>& views) {
     const PrimitiveSpec& rules = spec(fault.primitive);
-    std::vector<Question> out;
+    std::vector<Check> out;
     const auto add = [&](const std::string& observer, const std::string& subject) {
         out.push_back({observer, subject, rules.evidence, threshold(fault, rules.evidence)});
     };
@@ -114,10 +114,10 @@ bool needs_contact(Evidence evidence) {
     }
 }
 
-Detector::Detector(Question question, const View& before, const std::vector<Contact>& contacts_before)
-    : question_(std::move(question)), issues_before_(before.issues.begin(), before.issues.end()) {
-    if (const Member* member = find(before, question_.subject)) member_before_ = *member;
-    address_before_ = address_of_neighbor(before, question_.subject);
+Detector::Detector(Check check, const View& before, const std::vector<Contact>& contacts_before)
+    : check_(std::move(check)), issues_before_(before.issues.begin(), before.issues.end()) {
+    if (const Member* member = find(before, check_.subject)) member_before_ = *member;
+    address_before_ = address_of_neighbor(before, check_.subject);
     for (const Contact& contact : contacts_before) {
         longest_before_ = std::max(longest_before_, contact.took);
         if (contact.clock_ahead) clock_before_ = *contact.clock_ahead;
@@ -135,28 +135,28 @@ std::string Detector::new_issue(const View& view) const {
 }
 
 bool Detector::is_clock_off(const Contact& contact) const {
-    return contact.clock_ahead && std::chrono::abs(*contact.clock_ahead - clock_before_) >= question_.at_least;
+    return contact.clock_ahead && std::chrono::abs(*contact.clock_ahead - clock_before_) >= check_.at_least;
 }
 
 bool Detector::is_evident(const View& view, const Contact* contact) {
     if (contact != nullptr) return is_evident(*contact);
-    const Member* member = find(view, question_.subject);
-    switch (question_.evidence) {
+    const Member* member = find(view, check_.subject);
+    switch (check_.evidence) {
         case Evidence::gone: return member == nullptr;
         case Evidence::restarted:
             return member != nullptr && member_before_ && member->started != member_before_->started;
         case Evidence::moved: return has_moved(view, member);
-        case Evidence::relay_left: return !has_address(view, question_.observer, question_.subject);
+        case Evidence::relay_left: return !has_address(view, check_.observer, check_.subject);
         case Evidence::issue: return !new_issue(view).empty();
         default: return false;
     }
 }
 
 bool Detector::is_evident(const Contact& contact) {
-    const bool is_slow = !contact.is_answered || contact.took >= longest_before_ + question_.at_least;
+    const bool is_slow = !contact.is_answered || contact.took >= longest_before_ + check_.at_least;
     failed_ = contact.is_answered ? 0 : failed_ + 1;
     slow_ = is_slow ? slow_ + 1 : 0;
-    switch (question_.evidence) {
+    switch (check_.evidence) {
         case Evidence::unreachable: return failed_ >= 2;
         case Evidence::slower: return slow_ >= kInARow;
         case Evidence::unsteady: return is_unsteady(contact);
@@ -168,7 +168,7 @@ bool Detector::is_evident(const Contact& contact) {
 // Its packets come from another address; or the directory has a new one, as where both are behind routers, of which the
 // observer's drops what comes from nobody that it knows.
 bool Detector::has_moved(const View& view, const Member* member) const {
-    const std::string address = address_of_neighbor(view, question_.subject);
+    const std::string address = address_of_neighbor(view, check_.subject);
     if (!address.empty() && address != address_before_) return true;
     return member != nullptr && member_before_ &&
            std::any_of(member->addresses.begin(), member->addresses.end(),
@@ -176,8 +176,8 @@ bool Detector::has_moved(const View& view, const Member* member) const {
 }
 
 bool Detector::is_unsteady(const Contact& contact) {
-    const bool is_repetition = question_.at_least == base::Duration::zero();
-    const base::Duration late = is_repetition ? longest_before_ * 2 + kRepeated : longest_before_ + question_.at_least;
+    const bool is_repetition = check_.at_least == base::Duration::zero();
+    const base::Duration late = is_repetition ? longest_before_ * 2 + kRepeated : longest_before_ + check_.at_least;
     const bool is_late = !contact.is_answered || contact.took >= late;
     late_ += is_late ? 1 : 0;
     recent_ = (recent_ << 1U | (is_late ? 1U : 0U)) & kRecentContacts;

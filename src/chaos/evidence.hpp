@@ -1,10 +1,9 @@
 #pragma once
 
-// What observers must find when a fault is at work, and whether they have found it.
+// What the surviving nodes must report while a fault is active, and whether they have.
 //
-// A fault becomes a list of questions: this observer, about that subject. Each is answered from what the observer says
-// before and after. So a detector never sees the fault itself, and finds nothing where nothing was done: that is the
-// negative control.
+// A fault is turned into a list of checks, each with an observer and a subject. A check compares what the observer
+// reported before and after. It never sees the fault itself, so the same checks serve as the negative control.
 
 #include <optional>
 #include <set>
@@ -15,7 +14,7 @@
 
 namespace grapevine::chaos {
 
-struct Question {
+struct Check {
     std::string observer;
     std::string subject;  // A node, or a relay's URL.
     Evidence evidence = Evidence::gone;
@@ -28,10 +27,10 @@ struct Question {
 [[nodiscard]] std::string served_relay(const Member& member);
 
 // Who must find what, given who runs. Without targets: nothing.
-[[nodiscard]] std::vector<Question> questions(const Fault& fault, const std::vector<Node>& nodes,
-                                              const std::vector<std::pair<std::string, View>>& views);
+[[nodiscard]] std::vector<Check> checks_for(const Fault& fault, const std::vector<Node>& nodes,
+                                            const std::vector<std::pair<std::string, View>>& views);
 
-// Whether it takes contacts to answer the question; else a view is enough.
+// Whether it takes contacts to decide the check; else a view is enough.
 [[nodiscard]] bool needs_contact(Evidence evidence);
 
 inline constexpr std::size_t kContactsBefore = 10;  // How many measure what is usual.
@@ -39,12 +38,12 @@ inline constexpr std::size_t kContactsBefore = 10;  // How many measure what is 
 // Collects what one observer says, and decides.
 class Detector {
 public:
-    Detector(Question question, const View& before, const std::vector<Contact>& contacts_before);
+    Detector(Check check, const View& before, const std::vector<Contact>& contacts_before);
 
     // True from the first time on at which the evidence is there. `contact` is null where needs_contact() is false.
     bool look(const View& view, const Contact* contact);
     [[nodiscard]] bool has_noticed() const { return noticed_; }
-    [[nodiscard]] const Question& question() const { return question_; }
+    [[nodiscard]] const Check& check() const { return check_; }
     // A health issue that the observer did not have before; empty if there is none.
     [[nodiscard]] std::string new_issue(const View& view) const;
     [[nodiscard]] bool is_clock_off(const Contact& contact) const;
@@ -55,7 +54,7 @@ private:
     [[nodiscard]] bool is_unsteady(const Contact& contact);
     [[nodiscard]] bool has_moved(const View& view, const Member* member) const;
 
-    Question question_;
+    Check check_;
     std::optional<Member> member_before_;
     std::string address_before_;  // Of the neighbour.
     std::set<std::string> issues_before_;

@@ -1,7 +1,7 @@
 #pragma once
 
-// One fault: a primitive, whom it hits and how much. As text, it is one line of words, which reports keep and commands
-// take: "slow-link mesh1.broker.0c73aa mesh1.broker.edbb46 delay=250ms".
+// One fault: its kind (primitive.hpp), its targets and its parameters. Reports and commands write it as one line:
+// "slow-link mesh1.broker.0c73aa mesh1.broker.edbb46 delay=250ms".
 
 #include <array>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 
-// A cluster that notices everything after kNoticeTime and heals after kHealTime, without any network. For tests of
-// whoever judges clusters.
+// A fake cluster without a network, which detects every fault after kNoticeTime and recovers after kHealTime. It is for
+// testing the code that judges clusters.
 
 #include <algorithm>
 #include <functional>

@@ -1,13 +1,13 @@
 #pragma once
 
-// Work that goes on while a cluster is hurt: for tests of what must hold even then.
+// Runs a piece of work while faults are active, to test what must hold even then.
 //
 // Rules
-//  1. It begins on a cluster that is right (truth.hpp); else nothing is done, and the work is skipped.
-//  2. Exactly so many faults as were asked for are at work from the beginning of the work to its end. A seed chooses
-//     them; those that this cluster cannot have are passed over.
-//  3. They are reverted whatever the work does, and all must be right again within the longest of their limits.
-//  4. Whether the work went well is for the caller to say, and whether the faults are noticed is what trials are for.
+//  1. The cluster must be consistent at the start (truth.hpp). Otherwise the work is skipped.
+//  2. The requested number of faults is active during all of the work. A seed chooses them among those that the cluster
+//     supports.
+//  3. The faults are always reverted. The cluster must then recover within the longest of their limits.
+//  4. The caller judges the work. Whether the faults are detected is not checked here, but by trials (trial.hpp).
 
 #include <cstddef>
 #include <cstdint>

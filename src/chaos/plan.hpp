@@ -1,12 +1,12 @@
 #pragma once
 
-// Which faults a soak does, on whom and when. The same seed and the same nodes give the same steps.
+// Plans the faults of a soak test, with their targets and times. The same seed and nodes give the same plan.
 //
 // Rules
-//  1. Targets are drawn from sorted lists, and from the nodes that ran when the soak began: what became of a step never
-//     changes the next one.
-//  2. The faults of one step are at work together. They hit different nodes; one that cuts a mesh in parts is alone.
-//  3. A fault whose number of targets no mesh has is planned without targets, and so is skipped and counted.
+//  1. Targets are drawn from sorted lists of the nodes that ran at the start, so the result of a step never changes the
+//     next one.
+//  2. The faults of one step are active together, and hit different nodes. A partition has a step to itself.
+//  3. A fault that needs more targets than any mesh has is planned without targets. It is skipped and counted.
 
 #include <cstdint>
 #include <string>

@@ -1,13 +1,13 @@
 #pragma once
 
-// The ways to hurt a cluster, as one table: what each is called, what it takes, who must notice it and within which
-// limit. Both worlds, the simulator and real processes, do these same things, and docs/chaos.md lists them for users.
+// The table of the kinds of faults: each one's name and parameters, who must detect it, and how soon. The simulator and
+// real clusters implement the same kinds. docs/chaos.md lists them for users.
 //
 // Rules
-//  1. A fault acts on packets, processes, clocks and disks, never on what a node or a judge has written down.
-//  2. A fault lasts until it is reverted. Afterwards every node that ran before runs again, with the same identity.
-//  3. Evidence comes from nodes that the fault left able to speak (evidence.hpp), never from whoever did the damage.
-//  4. Whatever happens, nobody else is declared dead.
+//  1. A fault acts on packets, processes, clocks or disks, never on the state of a node or of the test.
+//  2. A fault lasts until it is reverted. Then every node that ran before runs again, with the same identity.
+//  3. Evidence comes from the nodes that can still answer (evidence.hpp), never from the injector.
+//  4. No other node may be declared dead.
 
 #include <array>
 #include <cstddef>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Reverts the faults of a cluster when it ends, whatever ends it.
+// A scope guard that reverts the faults of a cluster.
 
 #include "chaos/cluster.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// A soak: trial after trial for a while, by a plan or as a report tells of an earlier one. The budget of flakes is 0:
-// one trial that fails makes the soak fail. Those that are skipped or inconclusive are counted.
+// A soak test runs trials one after the other, from a plan or from the report of an earlier soak. One failed trial
+// fails the soak. Skipped and inconclusive trials are counted.
 
 #include <functional>
 #include <optional>

@@ -68,13 +68,13 @@ private:
         Detector detector;
         Primitive primitive;
         std::optional<base::Duration> after{};
-        bool was_overloaded = false;  // The observer, by its own word.
+        bool was_overloaded = false;  // The observer, by its own report.
     };
     static base::Duration limit_of(const Watched& watched) { return spec(watched.primitive).notice.within; }
     static bool is_in_time(const Watched& watched) { return watched.after && *watched.after <= limit_of(watched); }
     static Notice notice_of(const Watched& watched) {
-        const Question& question = watched.detector.question();
-        return {question.observer, question.subject, watched.primitive, watched.after};
+        const Check& check = watched.detector.check();
+        return {check.observer, check.subject, watched.primitive, watched.after};
     }
 
     TrialResult end(Verdict verdict, std::string why) {
@@ -156,17 +156,17 @@ void Trial::prepare() {
     const Views views = ask_all(cluster_, nodes_);
     for (const auto& [name, view] : views)
         buried_before_[name] = {view.buried.begin(), view.buried.end()};
-    std::vector<Question> asked;
+    std::vector<Check> asked;
     std::vector<Primitive> about;
     for (const Fault& fault : faults_)
-        for (Question& question : questions(fault, nodes_, {views.begin(), views.end()})) {
-            if (is_silent(question.observer, &fault) || !views.contains(question.observer)) continue;
-            asked.push_back(std::move(question));
+        for (Check& check : checks_for(fault, nodes_, {views.begin(), views.end()})) {
+            if (is_silent(check.observer, &fault) || !views.contains(check.observer)) continue;
+            asked.push_back(std::move(check));
             about.push_back(fault.primitive);
         }
     std::vector<Pair> pairs;
-    for (const Question& question : asked)
-        if (needs_contact(question.evidence)) pairs.emplace_back(question.observer, question.subject);
+    for (const Check& check : asked)
+        if (needs_contact(check.evidence)) pairs.emplace_back(check.observer, check.subject);
     std::map<Pair, std::vector<Contact>> usual;
     if (!pairs.empty()) (void)cluster_.contact(pairs);  // The first one also connects.
     for (std::size_t round = 0; round < kContactsBefore && !pairs.empty(); ++round) {
@@ -225,16 +225,16 @@ void Trial::look() {
         observer_.on_noticed(notice_of(watched));
     };
     for (Watched& watched : detectors_) {
-        const Question& question = watched.detector.question();
-        const auto view = views.find(question.observer);
+        const Check& check = watched.detector.check();
+        const auto view = views.find(check.observer);
         if (view == views.end()) continue;
         if (std::ranges::count(view->second.issues, "overloaded") > 0) watched.was_overloaded = true;
         if (watched.after) continue;
-        if (!needs_contact(question.evidence)) {
+        if (!needs_contact(check.evidence)) {
             note(watched, view->second, nullptr);
             continue;
         }
-        pairs.emplace_back(question.observer, question.subject);
+        pairs.emplace_back(check.observer, check.subject);
         asking.push_back(&watched);
     }
     if (pairs.empty()) return;
@@ -250,9 +250,8 @@ std::string Trial::late() const {
     std::size_t count = 0;
     for (const Watched& watched : detectors_) {
         if (is_in_time(watched)) continue;
-        const Question& question = watched.detector.question();
-        if (++count <= kNamesMax)
-            names += (names.empty() ? "" : ", ") + question.observer + " (of " + question.subject + ")";
+        const Check& check = watched.detector.check();
+        if (++count <= kNamesMax) names += (names.empty() ? "" : ", ") + check.observer + " (of " + check.subject + ")";
     }
     if (count > kNamesMax) names += " and " + std::to_string(count - kNamesMax) + " more";
     return names;
@@ -272,11 +271,11 @@ void Trial::watch() {
     } while (!is_over());
     if (is_cancelled()) judge(Verdict::skipped, std::string(kCancelled));
     for (const Watched& watched : detectors_) {
-        const Question& question = watched.detector.question();
+        const Check& check = watched.detector.check();
         result_.notices.push_back(notice_of(watched));
         if (options_.deed == Deed::nothing && watched.after)
             judge(Verdict::noticed_falsely,
-                  question.observer + " noticed something of " + question.subject + ", and nothing was done");
+                  check.observer + " noticed something of " + check.subject + ", and nothing was done");
     }
     const std::string names = options_.deed == Deed::apply ? late() : "";
     if (names.empty()) return;
@@ -292,14 +291,14 @@ void Trial::watch() {
 // A health issue or a wrong clock must end with its fault. No directory would show that it has not.
 std::string Trial::lasting_sign() {
     for (const Watched& watched : detectors_) {
-        const Question& question = watched.detector.question();
-        const auto view = question.evidence == Evidence::issue ? cluster_.ask(question.observer) : std::nullopt;
+        const Check& check = watched.detector.check();
+        const auto view = check.evidence == Evidence::issue ? cluster_.ask(check.observer) : std::nullopt;
         if (const std::string issue = view ? watched.detector.new_issue(*view) : ""; !issue.empty())
-            return question.observer + " still has the issue " + issue;
-        if (question.evidence != Evidence::clock) continue;
-        const Pair pair{question.observer, question.subject};
+            return check.observer + " still has the issue " + issue;
+        if (check.evidence != Evidence::clock) continue;
+        const Pair pair{check.observer, check.subject};
         if (watched.detector.is_clock_off(cluster_.contact(std::span(&pair, 1)).front()))
-            return question.observer + " still sees a wrong clock at " + question.subject;
+            return check.observer + " still sees a wrong clock at " + check.subject;
     }
     return "";
 }

@@ -1,18 +1,17 @@
 #pragma once
 
-// One trial: hurt a cluster, ask those who are left until each has noticed, undo it, and wait until all is right again.
+// One trial: inject a fault, poll the survivors until each has detected it, revert it, and wait for recovery.
 //
 // Rules
-//  1. A trial begins on a cluster that is right (truth.hpp). One that does not get right within a minute has not
-//     healed from something earlier: that fails the trial. A trial without a target is skipped.
-//  2. What was applied is always reverted: also when a call throws, and when something was noticed falsely.
-//  3. The same trial with nothing applied is the negative control: it has the same questions and the same clock, and
-//     passes if nobody notices anything.
-//  4. Whoever still runs and is not cut off must be in the directories of the others the whole time.
-//  5. One that is cancelled reverts at once, waits as any other until all is right, and is skipped.
-//  6. Whoever ran before must run afterwards, and must not have ended in between unless a fault ended it.
-//  7. An overloaded node takes longer to notice a death. If only such nodes have missed the limit, the trial is
-//     inconclusive: it has not passed, and it does not show a fault either.
+//  1. The cluster must be consistent at the start (truth.hpp). If it is not within a minute, the trial fails. A trial
+//     without a target is skipped.
+//  2. The fault is always reverted, also after an exception or a false detection.
+//  3. The negative control is the same trial without the fault. It passes if nobody detects anything.
+//  4. A node that still runs and is not cut off must stay in the directories of the others throughout.
+//  5. A cancelled trial reverts at once, waits for recovery, and counts as skipped.
+//  6. Every node that ran before must run afterwards. Only the fault may have ended it in between.
+//  7. An overloaded node takes longer to detect a death. If only such nodes missed the limit, the trial is
+//     inconclusive, neither passed nor failed.
 
 #include <functional>
 #include <optional>

@@ -1,11 +1,11 @@
 #pragma once
 
-// Whether a cluster is as it should be: what everybody says, compared with who truly runs.
+// Checks that a cluster is consistent, by comparing what its nodes report with the ground truth.
 //
-//  1. Each directory has exactly the running nodes of its mesh, and suspects none of them.
-//  2. Each neighbour runs, and the neighbours join each mesh into one overlay.
-//  3. Each node gets an answer from the next one of its mesh in the order of names, the last from the first; and with
-//     several meshes, the first node of each from the first of the next.
+//  1. Each directory holds exactly the running nodes of its mesh, and suspects none.
+//  2. Each neighbour runs, and the overlay of each mesh is connected.
+//  3. Each node gets an answer from the next one of its mesh, in a ring ordered by name. The first node of each mesh
+//     also gets one from the first node of the next mesh.
 
 #include <functional>
 #include <map>

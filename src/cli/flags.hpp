@@ -1,11 +1,11 @@
 #pragma once
 
-// Command lines as tables: one table of flags per command gives CLI11 its options, and from those come parsing and
-// --help; shell completion reads the same table. CLI11 is seen by the source of this header alone.
+// Declares command lines as tables of flags. Parsing, --help and shell completion all read the same table. CLI11 does
+// the parsing, and only flags.cpp includes it.
 //
-// Rules: `--name value` and `--name=value` are the same; a switch takes no value; `--` ends the flags; a flag that is
-// not in the table, comes twice without repeating, or lacks its value is an error that names it. Abbreviations are
-// refused, because a later flag could make them ambiguous.
+// `--name value` and `--name=value` are the same. A switch takes no value, and `--` ends the flags. A flag that is
+// unknown, lacks its value, or is repeated though it is no list, is an error that names it. Abbreviations are refused,
+// because a later flag could make them ambiguous.
 
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "cli/words.hpp"  // IWYU pragma: export
+#include "cli/text.hpp"  // IWYU pragma: export
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {

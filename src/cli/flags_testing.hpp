@@ -1,5 +1,7 @@
 #pragma once
 
+// Helpers for tests of tables of flags.
+
 #include <string>
 #include <utility>
 #include <variant>

@@ -1,6 +1,6 @@
 #pragma once
 
-// JSON for the lines that programs print: Boost.JSON, given only what is UTF-8.
+// Builds the JSON that programs print. It makes sure that Boost.JSON gets only valid UTF-8.
 
 #include <string>
 #include <string_view>

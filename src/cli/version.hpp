@@ -1,6 +1,6 @@
 #pragma once
 
-// Which version of the programs and the library this is.
+// The version of the programs and the library.
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// One command of grapevine: its table of flags, its words of help and its function. program.cpp makes one command line
-// of all of them, has it parsed, and calls; completion reads the same tables.
+// One subcommand of grapevine: its flags, its help text and its function. program.cpp parses the command line and calls
+// it. Shell completion reads the same tables.
 //
 // Of a command of the second program, grapevine-tools, the first program knows only the name and the summary. It
 // replaces itself with grapevine-tools (execv) before it parses anything. So the process id, the arguments, the

@@ -1,7 +1,7 @@
 #pragma once
 
-// The bodies of requests that change something, decoded. Unknown members are refused and named, so that a request that
-// is not understood is not half granted. Names follow the rule of all names ([a-z0-9][a-z0-9-]{0,62}).
+// Decodes the bodies of the API requests that change something. An unknown member is refused by name, so that no
+// request is carried out in part. Names must match [a-z0-9][a-z0-9-]{0,62}.
 
 #include <string>
 #include <string_view>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Requests that change something: checked, handed to the supervisor, answered when it is done, and written down. Who
-// may ask was looked at before (guard.hpp).
+// Handles the API requests that change something: it validates each, passes it to the supervisor, answers when it is
+// done, and writes it to the audit log. guard.hpp has authorized the request before.
 
 #include <functional>
 #include <string>
@@ -38,7 +38,7 @@ private:
     httpd::HttpResponse see(const httpd::HttpRequest& request);
     httpd::HttpResponse experiment(const httpd::HttpRequest& request);
     httpd::HttpResponse stop_experiment(const httpd::HttpRequest& request);
-    // What was asked for: in words for the timeline, in detail for the audit log.
+    // What was asked for: as text for the timeline, in detail for the audit log.
     struct Intent {
         std::string what;
         std::string words;

@@ -1,8 +1,8 @@
 #pragma once
 
-// Who had what changed through this console: audit.log, a JSON object a line, 0600. At kBytesMax the file becomes
-// audit.log.1, of which there is one. Never the token. A line that cannot be written is counted, and the change goes
-// on.
+// Records who changed what through this console. audit.log has one JSON object per line and mode 0600, and never
+// contains the token. At kBytesMax it is rotated to audit.log.1. If a line cannot be written, that is counted, and the
+// change proceeds.
 
 #include <cstdint>
 #include <filesystem>

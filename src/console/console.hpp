@@ -1,10 +1,10 @@
 #pragma once
 
-// The console's server: the collector, and on its port the world, its changes, the actions and the pages.
+// The server of the web console. It serves the collector, the state of the fabric (the *world*), its changes, the
+// actions and the pages, all on one port.
 //
-// It owns no process. What it shows comes in by input(), which the feed of the nodes that run here (feed.hpp) fills
-// too, once start_feed() was called. Its state is kept in the collector's directory: the timeline in the store, the
-// audit log beside it.
+// It owns no processes. Its data arrives through input(), and after start_feed() also from the local nodes (feed.hpp).
+// The timeline and the audit log are kept in the collector's directory.
 
 #include <filesystem>
 #include <functional>

@@ -177,7 +177,7 @@ httpd::HttpResponse ConsoleApi::node_row(const base::EndpointId& id, const httpd
     json::object out = node_json(id, *row, parts_.moment());
     for (const char* member : {"status", "why", "ledger", "network"})
         out[member] = nullptr;
-    std::vector<NodeAsker::Question> questions;
+    std::vector<NodeAsker::Query> questions;
     const auto by = base::EndpointId::parse(request.parameter("by"));
     if (!by && !request.parameter("by").empty()) return httpd::http_error(400, by.error().message, "by");
     if (const auto own = parts_.data_dir(id)) {
@@ -230,8 +230,8 @@ httpd::HttpResponse ConsoleApi::pair(const httpd::HttpRequest& request) {
         return httpd::http_error(404, asker->digest.name + " cannot be asked: it has no control socket on this machine",
                                  "from");
     const std::string& name = target->digest.name;
-    const NodeAsker::Question ping{"ping", request_about("ping", name), *data_dir, kPingDeadline};
-    const NodeAsker::Question why{"why", request_about("why", name), *data_dir};
+    const NodeAsker::Query ping{"ping", request_about("ping", name), *data_dir, kPingDeadline};
+    const NodeAsker::Query why{"why", request_about("why", name), *data_dir};
     httpd::HttpResponse response;
     response.later = [this, ping, why](httpd::HttpExchange exchange) {
         const auto pinged = [this, exchange, why](const json::object& answers, const json::object& errors) {
@@ -246,7 +246,7 @@ httpd::HttpResponse ConsoleApi::pair(const httpd::HttpRequest& request) {
 }
 
 // After the ping, so that `why` has what the node tried for it.
-void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Question& why, json::object body) {
+void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, json::object body) {
     const auto explained = [this, exchange, body = std::move(body)](const json::object& answers,
                                                                     const json::object& errors) {
         if (!errors.empty()) {

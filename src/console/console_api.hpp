@@ -1,6 +1,7 @@
 #pragma once
 
-// GET /api/...: the world, its changes, what happened, and a node's own words, as docs/design/0003-console.md has them.
+// The GET routes below /api: the world, its changes, the timeline, and a node's own answers
+// (docs/design/0003-console.md).
 
 #include <filesystem>
 #include <functional>
@@ -62,7 +63,7 @@ private:
     [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
     httpd::HttpResponse node_log(const base::EndpointId& id, const httpd::HttpRequest& request);
     httpd::HttpResponse pair(const httpd::HttpRequest& request);
-    void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Question& why, boost::json::object body);
+    void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, boost::json::object body);
     httpd::HttpResponse experiments();
     httpd::HttpResponse ready();
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Routes without a server: which one serves a request, and what it says.
+// Calls HTTP routes without a server, for tests.
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Whoever owns the node processes, as the console asks it. Answers come later, once, as the objects of
-// docs/design/0003-console.md ("The API"); errors have the supervisor's own words.
+// The interface through which the console controls node processes. Each call is answered once, asynchronously, with an
+// object of docs/design/0003-console.md ("The API"). Errors carry the supervisor's own text.
 
 #include <cstdint>
 #include <functional>

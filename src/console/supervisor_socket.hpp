@@ -1,14 +1,14 @@
 #pragma once
 
-// The supervisor of `grapevine up`, asked through its socket (docs/supervisor.md): its `watch` and `list` go into the
-// world, specs become its operations.
+// Connects the console to the supervisor of `grapevine up` (docs/supervisor.md). It feeds the supervisor's `watch` and
+// `list` into the world, and turns actions into its operations.
 //
 // Rules
-//  1. It is the one in the directory that is given, else the only one of this user
-//     (io/control/supervisor_registry.hpp); several are as good as none, and why_not() names the rule.
-//  2. One that was there, or is given, and is not, is a source that is down; none at all is no source. It is looked for
-//     again: at first after kRetryFirst, twice as long each time up to kRetryMax.
-//  3. At most kAsksMax operations are under way; beyond, they are busy. The supervisor answers within 30 s.
+//  1. It uses the supervisor in the given directory, or else this user's only one (io/control/supervisor_registry.hpp).
+//     If there are several it uses none, and why_not() says so.
+//  2. A supervisor that was given or seen before, and is missing, is shown as a source that is down. It is looked for
+//     again with a backoff from kRetryFirst to kRetryMax.
+//  3. At most kAsksMax operations are in flight; more fail as busy. The supervisor answers within 30 s.
 
 #include <cstdint>
 #include <filesystem>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What messages take of a window (wire/delivery.hpp).
+// How much of a receiver's window a message uses (wire/delivery.hpp).
 
 #include <cstddef>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of delivery: what is submitted, how it ends, what outbox and inbox have to say, and their bounds.
+// The types of message delivery: submissions, outcomes, the effects of the outbox and the inbox, and their limits.
 
 #include <array>
 #include <cstddef>
@@ -25,7 +25,7 @@ using base::EndpointId;
 using wire::MessageKind;
 using wire::MessageSequence;
 
-// One life of a process: drawn at random at its start, said in every hello.
+// One incarnation of a process: drawn at random at its start, said in every hello.
 struct Incarnation {
     std::uint64_t value = 0;
     friend auto operator<=>(const Incarnation&, const Incarnation&) = default;
@@ -98,7 +98,7 @@ enum class Ending : std::uint8_t {
     too_large,
     peer_busy,
     deadline,
-    in_doubt,  // Its receiver's life ended, or its memory of the message, without an outcome.
+    in_doubt,  // Its receiver's incarnation ended, or its memory of the message, without an outcome.
     cancelled,
     count_,
 };

@@ -1,11 +1,10 @@
 #pragma once
 
-// Messages of several flows that are served in turn: deficit round robin (Shreedhar, Varghese, "Efficient fair queueing
-// using deficit round robin", SIGCOMM 1995). In its turn a flow may take as many bytes as its quantum, and what it
-// could not use because its next message is larger it keeps for the turns to come; a flow that runs empty keeps
-// nothing. Within a flow, first in is first out.
+// A queue that serves several flows in turn, by deficit round robin (Shreedhar, Varghese, "Efficient fair queueing
+// using deficit round robin", SIGCOMM 1995). In each turn a flow may take a quantum of bytes. It saves what it cannot
+// use for later turns, unless it runs empty. Each flow is FIFO.
 //
-// front() does at most (cost of the message / quantum) turns of the ring. Bounds are the owner's.
+// front() takes at most (cost of the message / quantum) rounds. The owner bounds the size.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the fuzzers of this folder begin with: bytes as decisions, and the ids of a few peers.
+// Helpers for the fuzzers of this folder: choices drawn from the input bytes, and the ids of a few peers.
 
 #include <cstddef>
 #include <cstdint>

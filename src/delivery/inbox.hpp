@@ -1,44 +1,41 @@
 #pragma once
 
-// The receiver's half of delivery: it takes messages, hands each one over once, and remembers how it ended.
+// The receiving half of message delivery. It accepts messages, passes each to its handler once, and remembers the
+// outcome in order to answer retransmissions. A *service* here is a handler with its queue.
 //
-// Rules, with their reasons:
-//  1. An id (sender, its incarnation, sequence) that was taken is remembered until the message's deadline, or until its
-//     sender says that it is settled. A repetition is answered with the outcome that was given, or waits with the first
-//     copy. Nothing is forgotten early: what does not fit is refused as busy before it is handled.
-//  2. A copy may come later than what is remembered of the one before. So the highest handled sequence that was
-//     forgotten at its deadline is kept: a message that comes `again` at or below it, and is not known, is answered
-//     `in_doubt`. What is settled is at an end for its sender, and dropped.
-//  3. The room for a request's reply is reserved when it is taken, so that the outcome can always be remembered. An
-//     answer over its service's reply_max fails.
-//  4. A message without an answer at its deadline ends there, with `deadline`, whether it waited or its handler worked;
-//     of the latter HandlerLate tells, and what it answers later is dropped.
-//  5. Each service has its own queue, in which senders are served in turn (fair_queue.hpp), and its own number of
-//     messages that it works on. What is open, and what is reserved for replies, a service may use no more of than is
-//     left free by all (as names do in outbox.hpp): a slow handler fills its own queue only.
-//  6. Lanes. An ordered message is taken only if the one that it names as the one before is remembered here, and never
-//     after a later one of its lane. It is handed over when the one before it has its outcome. The last one of a lane
-//     is remembered for lane_retention after its deadline, because a frame may be on its way for as long as a session
-//     without packets lives.
-//  7. Windows. Each of at most sessions_max sessions is granted a little at once; those that sent something lately,
-//     or still wait for an outcome, share what the others leave, in powers of two, so that few changes are worth
-//     saying. The grants of all together never exceed what is taken. A sender that runs ahead of a smaller window is
-//     told `busy`.
-//  8. A session that is up again, or in another incarnation of the peer, replaces the one before: frames of that one
-//     are not handed in any more. Outcomes are said only to the life that sent the message; if it has no session, it
-//     asks again.
-//  9. What is known of a sender outlives its last session by sender_retention, since it may come back with repetitions;
-//     a sender of whom nothing must be known goes at once. When all places are taken, new senders are told `busy`.
-// 10. A node that leaves says `busy` to what is new, and to what waits, so that senders go elsewhere at once; what its
-//     handlers work on they may still answer.
-// 11. A message whose payload comes on a stream of its own is judged by its size before any of that is read. Its room
-//     is reserved from then on, and the payload asked for; asked for again when a copy comes on another session while
-//     it is not whole. It waits for its handler when it is.
-// 12. Each message that comes is given an outcome, even if its sender has ended it: until then it takes up its part of
-//     the window there.
+// Rules
+//  1. A message's id is its sender, the sender's incarnation and a sequence number. It is remembered until the
+//     message's deadline, or until the sender declares it settled. A duplicate gets the same outcome, or waits for it.
+//     Nothing is forgotten early; if there is no room, a new message is refused as busy.
+//  2. A duplicate can arrive after its id was forgotten. So the inbox keeps the highest handled sequence number that it
+//     has forgotten. An unknown message marked `again` at or below that number is answered `in_doubt`. Settled messages
+//     are dropped.
+//  3. Room for the reply is reserved when a request is accepted, so that the outcome can always be stored. A reply
+//     larger than the service's reply_max fails.
+//  4. A message that is unanswered at its deadline ends with `deadline`. If its handler was running, HandlerLate
+//     reports that, and the late answer is dropped.
+//  5. Each service has its own concurrency limit and queue, in which senders take turns (fair_queue.hpp). A service may
+//     use only as much memory as all services leave free (as in outbox.hpp), so a slow handler blocks only itself.
+//  6. Ordered messages form a *lane*, and each names its predecessor. One is accepted only if that predecessor is
+//     remembered, and never after a later one. It is handled once the predecessor has its outcome. The last message of
+//     a lane is remembered for lane_retention beyond its deadline, because a frame can be delayed for as long as a
+//     session's idle timeout.
+//  7. Each of at most sessions_max sessions gets a small window at once. Active sessions share the rest, in powers of
+//     two, so that updates are rare. All windows together never exceed the capacity. A sender that overruns a reduced
+//     window gets `busy`.
+//  8. A new session with a peer replaces the old one, whose frames must no longer be passed in. An outcome goes only to
+//     the incarnation that sent the message. If that has no session, it asks again later.
+//  9. A sender's state is kept for sender_retention after its last session, unless it is empty. If the table of senders
+//     is full, new ones get `busy`.
+// 10. A leaving node answers new and queued messages with `busy`, so that their senders go elsewhere. Running handlers
+//     may still answer.
+// 11. A large payload has its own stream. Its size is checked and its room reserved before any of it is read. If a
+//     duplicate arrives on another session before it is complete, it is requested again.
+// 12. Every message gets an outcome, even if its sender has given it up, because it occupies the sender's window until
+//     then.
 //
-// Names: a message is for the service registered under the very name by which it was addressed, else for that of the
-// empty name. Bounds are in InboxConfig, counters in InboxCounters.
+// A message goes to the service that is registered under the exact name it was sent to, or else under the empty name.
+// The bounds are in InboxConfig, and the counters in InboxCounters.
 
 #include <cstddef>
 #include <cstdint>
@@ -145,7 +142,7 @@ private:
         std::optional<wire::AnswerTimes> times;
     };
     using Entries = std::map<MessageSequence, Entry>;
-    // One life of a peer.
+    // One incarnation of a peer.
     struct Sender {
         std::uint64_t number = 0;
         EndpointId id;

@@ -56,8 +56,8 @@ struct Seen {
     base::TimePoint until;                 // Of the copy that was handed over.
 };
 
-// Sent by one life of a peer.
-struct Life {
+// Sent by one incarnation of a peer.
+struct SenderState {
     std::map<std::uint64_t, base::TimePoint> deadlines;
     std::set<std::uint64_t> written;  // May have been handled, as far as the sender knows.
     std::uint64_t settled = 0;
@@ -146,7 +146,7 @@ private:
     // A sender repeats a message until its deadline, and its copies may arrive much later.
     void deliver() {
         const std::size_t peer = byte() % kPeers;
-        Life& life = lives_of_[{peer, lives_[peer]}];
+        SenderState& life = lives_of_[{peer, lives_[peer]}];
         wire::Deliver frame;
         frame.sequence = MessageSequence{1U + byte() % 24U};
         const std::uint64_t sequence = frame.sequence.value;
@@ -251,7 +251,7 @@ private:
     bool leaving_ = false;
     std::set<std::size_t> sessions_;
     std::map<std::size_t, std::uint64_t> lives_;
-    std::map<std::pair<std::size_t, std::uint64_t>, Life> lives_of_;
+    std::map<std::pair<std::size_t, std::uint64_t>, SenderState> lives_of_;
     std::map<Key, Seen> model_;
     std::map<Key, base::Bytes> payloads_;  // Announced.
     std::map<HandleId, Key> handles_;      // Some of them for answers that come again.

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the tests of the inbox share: an inbox with the effects of its last input, and short words for inputs.
+// A test fixture: an inbox, the effects of its last input, and shorthands for inputs.
 
 #include <cstdint>
 #include <string>

@@ -1,46 +1,43 @@
 #pragma once
 
-// The sender's half of delivery: it owns each message from its submission until its one outcome.
+// The sending half of message delivery. It owns each message from its submission to its outcome: it chooses a receiver,
+// respects the receiver's window, and retries where that is safe.
 //
-// Rules, with their reasons:
-//  1. A submitted message ends once, by its deadline at the latest, and nothing is heard of it afterwards. Who is not
-//     taken is told at once, and told by RoomAgain when a quarter of what was full is free again.
-//  2. What certainly was not handled (not written, refused, busy) is tried at another instance: at most elsewhere_max
-//     of them in a row, then, and where there is no other, after a jittered exponential backoff within the deadline.
-//  3. What was written on a session that was lost may have been handled. It waits for the same incarnation of the same
-//     peer, and is written again there (`copy` is `again`): that incarnation remembers what it handled. If another
-//     incarnation answers instead, or the peer is gone, the message ends `in_doubt`. One that its sender called
-//     idempotent waits for nobody and is tried anywhere, but a life that may have handled it is still told that it
-//     comes again, so that it does not handle it twice. Nothing else is ever repeated.
-//  4. A message ends at its deadline with what kept it from being written (peer_busy, unreachable, refused), else with
-//     `deadline`. Finished::handled says what a sender must reckon with.
-//  5. Of several instances two are drawn and the one with fewer unanswered messages of this outbox is taken
-//     (Mitzenmacher, "The power of two choices in randomized load balancing", 2001): nearly as good as knowing all
-//     loads, and no herd follows an old figure. Suspected ones and those over their budget are taken only if there are
-//     no others.
-//  6. Peers are served in turn, and within a peer names, each by deficit round robin (fair_queue.hpp). What is written
-//     again comes before what is new.
-//  7. A peer is sent no more than its window allows; a message that ended here counts until its outcome comes, because
-//     its receiver still has it. Of the window, a name may use no more than is left free by all (Choudhury, Hahne,
-//     "Dynamic queue length thresholds for shared-memory packet switches", 1998): a handler that does not answer
-//     leaves half of the window to others.
-//  8. Lanes. Ordered messages to one name go to one instance while any of them is queued or unanswered there, in order
-//     of submission. When one of them is not taken, those behind it that were not written are held back until it is
-//     written again; those that were are refused by the inbox, since they name it as the one before. A lane waits for
-//     its first message: the later ones' deadlines run meanwhile.
-//  9. `settled` in each frame is the sequence before the oldest message that has no outcome yet: what inboxes need not
-//     remember.
-// 10. A stream is sought as a message is, and ends here when its handler took it. Its receiver's end dies with the
-//     session, so that one that was asked for and lost ends `in_doubt` and is never asked for again.
-// 11. A node that leaves takes no more messages. What was not written ends `cancelled` at once, so that its owner may
-//     send it from elsewhere; what was written keeps waiting, and ends `cancelled` if its receiver did not take it.
-//     What has no outcome when the node goes ends `in_doubt`.
-// 12. A payload over large_above does not fit a frame: it has a stream of its own, and weighs in windows and turns as
-//     the largest that does. Its bytes stay here until the outcome; whoever writes them asks for them.
+// Rules
+//  1. A message has exactly one outcome, at its deadline at the latest. If the outbox is full, submission fails at
+//     once, and RoomAgain reports when a quarter is free again.
+//  2. A message that certainly was not handled (unsent, refused or busy) is tried at up to elsewhere_max other
+//     instances. After that, or if there is no other, it is retried with jittered exponential backoff until its
+//     deadline.
+//  3. A message that was written on a lost session may have been handled. It is sent again, with `copy` set to `again`,
+//     only to the same incarnation of the same peer, which can detect duplicates. If the peer has restarted or is gone,
+//     it ends `in_doubt`. An idempotent message is retried anywhere at once, and is still marked for an incarnation
+//     that may have seen it. Nothing else is ever repeated.
+//  4. At its deadline a message ends with the reason why it was not written (peer_busy, unreachable, refused), or else
+//     with `deadline`. Finished::handled tells whether it may have been handled.
+//  5. The receiver is the one of two random instances that has fewer unanswered messages from this outbox
+//     (Mitzenmacher, "The power of two choices in randomized load balancing", 2001). Instances that are suspected or
+//     over their budget are the last resort.
+//  6. Peers take turns, and so do the names of one peer, by deficit round robin (fair_queue.hpp). Retransmissions go
+//     first.
+//  7. A peer is sent no more than its window allows. A message that has ended here still counts until the peer's
+//     outcome arrives. One name may use only as much of the window as all names leave free (Choudhury, Hahne, "Dynamic
+//     queue length thresholds for shared-memory packet switches", 1998), so a stuck handler leaves half of it to
+//     others.
+//  8. Ordered messages to one name form a *lane*. They go to one instance, in order, while any of them is pending. If
+//     one is refused, those behind it are held back, or are refused by the inbox for lack of their predecessor. Their
+//     deadlines keep running.
+//  9. Each frame carries `settled`, the sequence number up to which all messages have an outcome. Inboxes may forget
+//     those.
+// 10. A stream is opened like a message, and leaves the outbox when a handler accepts it. It does not survive its
+//     session, so a lost request to open one ends `in_doubt` and is not repeated.
+// 11. A leaving node accepts no more messages. Unsent ones end `cancelled` at once. Sent ones keep waiting, and end
+//     `cancelled` if they are refused, or `in_doubt` if the node goes first.
+// 12. A payload larger than large_above has its own stream, and counts in windows and turns like the largest frame. Its
+//     bytes stay here until the outcome, and the writer reads them from here.
 //
-// Queries: one a name at a time, for all messages that wait for it. Sequences count from 1; they are never reused.
-// The Rng outlives the outbox. Bounds are in OutboxConfig, counters in OutboxCounters; peers are as many as there are
-// messages and sessions.
+// All messages that wait for one name share one lookup. Sequence numbers start at 1 and are never reused. The Rng must
+// outlive the outbox. The bounds are in OutboxConfig, and the counters in OutboxCounters.
 
 #include <cstddef>
 #include <cstdint>
@@ -104,13 +101,13 @@ private:
         waiting,    // Backs off until `retry_at`.
         queued,     // At its peer, not written.
         written,    // On a session that is up.
-        stranded,   // On a session that was lost, to the last known life of its peer.
+        stranded,   // On a session that was lost, to the last known incarnation of its peer.
     };
     // Whom a message was written to.
-    struct Life {
+    struct Receiver {
         EndpointId peer;
         Incarnation incarnation;
-        friend bool operator==(const Life&, const Life&) = default;
+        friend bool operator==(const Receiver&, const Receiver&) = default;
     };
     struct Name;
     struct Message {
@@ -124,7 +121,7 @@ private:
         std::size_t memory = 0;  // Of bytes_max.
         Stage stage = Stage::held;
         Ending cause = Ending::deadline;  // With which it ends if its time passes before it is written.
-        std::vector<Life> maybe_at;       // Where it was written and may have been handled.
+        std::vector<Receiver> maybe_at;   // Where it was written and may have been handled.
         EndpointId peer;                  // Queued, written, stranded.
         std::optional<EndpointId> written_to;
         std::uint32_t attempts = 0;
@@ -228,7 +225,7 @@ private:
     void request(const EndpointId& id, Peer& peer, base::TimePoint now, OutboxEffects& out);
     void lose_session(const EndpointId& id, Peer& peer, SessionEnd reason, base::TimePoint now, OutboxEffects& out);
     void strand_written(const EndpointId& id, Peer& peer, base::TimePoint now, OutboxEffects& out);
-    static void doubt(Message& message, const Life& life);
+    static void doubt(Message& message, const Receiver& life);
     void give_up_stranded(const EndpointId& id, Peer& peer, base::TimePoint now, OutboxEffects& out);
     void give_up_queued(const EndpointId& id, Peer& peer, Ending cause, base::TimePoint now, OutboxEffects& out);
     // False if the message was not written to the peer on this session, or is answered.

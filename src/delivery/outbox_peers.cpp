@@ -114,7 +114,7 @@ void Outbox::strand_written(const EndpointId& id, Peer& peer, base::TimePoint no
     for (const auto& [sequence, flight] : std::exchange(peer.in_flight, {})) {
         Message* message = find(sequence);
         if (message == nullptr || message->stage != Stage::written) continue;
-        doubt(*message, Life{id, peer.incarnation});
+        doubt(*message, Receiver{id, peer.incarnation});
         const bool unsafe = message->options.repetition == Repetition::unsafe;
         if (message->kind == MessageKind::stream) {
             finish(sequence, *message, Ending::in_doubt, {}, now, out);
@@ -129,7 +129,7 @@ void Outbox::strand_written(const EndpointId& id, Peer& peer, base::TimePoint no
     }
 }
 
-void Outbox::doubt(Message& message, const Life& life) {
+void Outbox::doubt(Message& message, const Receiver& life) {
     if (!contains(message.maybe_at, life)) message.maybe_at.push_back(life);
 }
 
@@ -221,7 +221,7 @@ void Outbox::take_outcome(MessageSequence sequence, Message& message, const Endp
     const auto end = [&](Ending ending) { finish(sequence, message, ending, outcome.payload, now, out); };
     using wire::OutcomeCode;
     const OutcomeCode code = outcome.code;
-    const Life life{id, peer_of(id).incarnation};
+    const Receiver life{id, peer_of(id).incarnation};
     if (code == OutcomeCode::in_doubt) doubt(message, life);
     // Who is sure that it did not handle this message has not handled an earlier copy either.
     if (code == OutcomeCode::too_large || code == OutcomeCode::refused || code == OutcomeCode::busy)
@@ -330,7 +330,7 @@ wire::Deliver Outbox::frame_of(MessageSequence sequence, const Message& message,
     wire::Deliver frame;
     frame.sequence = sequence;
     frame.kind = message.kind;
-    if (contains(message.maybe_at, Life{message.peer, to})) frame.copy = wire::MessageCopy::again;
+    if (contains(message.maybe_at, Receiver{message.peer, to})) frame.copy = wire::MessageCopy::again;
     frame.settled = MessageSequence{messages_.begin()->first.value - 1};
     frame.time_left_ms = time_left_ms(message.deadline - now);
     frame.name = message.name->text;

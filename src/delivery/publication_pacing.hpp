@@ -1,18 +1,16 @@
 #pragma once
 
-// How fast a node may publish: as fast as the others fetch.
+// Limits a node to publishing as fast as the others fetch.
 //
-// Each receiver lets only so many publications of one author wait, and misses the next
-// (PublicationsConfig::author_max). So an author that is ahead of its receivers must wait, and not they lose. What it
-// can see is which of its publications its neighbours have fetched from it, and they are as fast as the others, since
-// these fetch from them.
+// A receiver queues only PublicationsConfig::author_max publications of one author, and misses further ones. So a fast
+// author has to wait. It can see what its neighbours have fetched, and they stand for the whole mesh, which fetches
+// from them.
 //
 // Rules
-//  1. The lag is the number of publications since the one that the neighbours have reached: the lower median of the
-//     latest that each of them has fetched, so that one slow neighbour of three or more holds nobody up.
-//  2. What is older than kPatience counts as reached, and who has reached nothing later does not count: it is gone, or
-//     has it from others, or is so slow that the others do not wait for it.
-//  3. At kLagMax no more is taken, until the lag is half of that.
+//  1. The lag is the number of publications since the lower median of what the neighbours have fetched. So one slow
+//     neighbour among three or more does not hold the author up.
+//  2. A publication older than kPatience counts as fetched, and a neighbour that has fetched nothing newer is ignored.
+//  3. At a lag of kLagMax, publishing is refused until the lag has halved.
 
 #include <chrono>
 #include <cstddef>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of publications: an announcement, what becomes of it, and the bounds (publications.hpp has the rules).
+// The types and limits of publications. publications.hpp has the rules.
 
 #include <array>
 #include <chrono>
@@ -33,8 +33,8 @@ struct Announcement {
 };
 
 struct PublicationsConfig {
-    // The own numbers count from here. A life of a node begins above those of the ones before, since an announcement
-    // that is repeated is not told again.
+    // The own numbers count from here. An incarnation of a node begins above those of the ones before, since an
+    // announcement that is repeated is not told again.
     std::uint64_t numbers_after = 0;
     std::size_t fetches_at_once = 4;
     std::size_t wanted_max = 1024;

@@ -1,38 +1,32 @@
 #pragma once
 
-// Content for everybody of a mesh that does not fit a gossip message: it is announced by gossip and pulled.
+// Distributes content that is too large for a gossip message to all nodes of a mesh.
 //
-// Gossip carries an announcement (author, number, hash, size) of a hundred bytes; each receiver fetches the content
-// once, chunk by chunk, from whoever told it or from the author, and then has it for others. Chosen over chunks as
-// gossip messages, of which each travels more than once to every node, pushes others out of the store from which lost
-// ones are repaired, and is worth nothing when one of them is lost.
+// Gossip carries a small announcement (author, number, hash, size). Each receiver fetches the content in chunks from an
+// announcer or the author, and then serves it to others. Chunks are not gossiped, because they would arrive more than
+// once and displace other messages from the store that repairs losses.
 //
-// Rules, with their reasons:
-//  1. Never silently lost: each announcement that is new here ends once, as Published or as Missed with a cause. What
-//     was told before is not told again, for `memory`, longer than gossip repeats a message.
-//  2. Content is what its hash says. A chunk of another length than was asked for is a lie: who gave it is not asked
-//     again for this one. Content of another hash is a lie of whoever gave it; of several, who lied cannot be known, so
-//     it is fetched once more, and then from one giver at a time, who is tried kStrictTries times before it begins anew
-//     with the next.
-//  3. Providers are asked in the order in which they told of it, the author last: so its cost is that of its
-//     neighbours, not of all nodes. Who does not have it yet, or cannot be reached, is passed over, and the next goes
-//     on where it was; after all of them comes a jittered, growing pause, in which the fetch leaves its place to others
-//     and keeps what it has, while paused_bytes_max allows.
-//  4. Content is kept to be given to others for `kept`: own content for sure, fetched content while there is room.
-//  5. At most fetches_at_once are under way, and wanted_max wait, of one author author_max; what is more is Missed.
-//     Keys are free, and so is an announcement of content that never comes. So an author is *proven* while the last
-//     round of queries for something of it succeeded. Proven authors go first, then those of which the fewest are
-//     wanted; the last in this order makes room. A proven author of which nothing is under way does not wait for
-//     others, up to twice fetches_at_once.
-//     An announcement costs nobody more than its size, which is bounded, and what an author says of others is the
-//     business of whoever checks the announcement's signature.
-//  6. An author sees how many fetched from itself: less than all, since others give it on. It may publish as fast as
-//     they fetch (publication_pacing.hpp), unless there is nobody to fetch it; who was refused is told when there is
-//     room.
+// Rules
+//  1. Each new announcement ends exactly once, as Published or as Missed with a cause. Duplicates are ignored for
+//     `memory`, which is longer than gossip repeats a message.
+//  2. Content must match its hash. A provider that sends a chunk of the wrong length, or all of a content with the
+//     wrong hash, is not asked for it again. If several providers contributed to a wrong hash, the content is fetched
+//     again from one provider at a time, with kStrictTries attempts each.
+//  3. Providers are asked in the order of their announcements, and the author last, so the author serves only its
+//     neighbours. If a provider fails, the next continues at the same offset. After all have failed, the fetch pauses
+//     with jittered backoff. It frees its slot, and keeps its data while paused_bytes_max allows.
+//  4. Content is served to others for `kept`: own content always, and fetched content while there is room.
+//  5. At most fetches_at_once fetches run, and wanted_max wait, author_max of them per author. Further ones are Missed.
+//     False announcements cost an attacker nothing, so an author is *proven* only while its last fetch succeeded.
+//     Proven authors go first, then those with the fewest waiting; the last in this order is evicted. A proven author
+//     without a running fetch may start one, up to twice fetches_at_once. The caller checks the signatures of
+//     announcements.
+//  6. An author sees only the fetches from itself, and is paced by them (publication_pacing.hpp) if there is anybody to
+//     fetch. After a refusal it is told when there is room.
 //
-// Whoever asks for chunks, and answers (`ask`), does so in messages with outcomes of their own; an answer that comes
-// for a fetch that has gone on is dropped. Gossip is faster than a fetch: who answers had better let a query wait
-// while is_fetching() its content, or most will turn to the author.
+// The caller sends the requests for chunks (`ask`) as ordinary messages; late answers are dropped. Gossip is faster
+// than a fetch, so the caller should hold a peer's request while is_fetching() its content. Otherwise most nodes turn
+// to the author.
 
 #include <cstddef>
 #include <cstdint>

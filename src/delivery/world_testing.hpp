@@ -1,18 +1,17 @@
 #pragma once
 
-// A world of outboxes and inboxes on a virtual network, and a judge of what it did.
+// Simulates outboxes and inboxes on a virtual network, and checks the promises of delivery. A seed determines the run.
 //
-// Sessions keep the order of their frames; what is on its way when one breaks is lost, and both ends learn of the break
-// at times of their own. Peers are cut off, receivers and senders die or leave and come back in another incarnation,
-// handlers are quick, slow, silent, failing or unwilling. One seed, one course of events.
+// Sessions keep their frames in order. When one breaks, the frames in flight are lost, and the two ends notice at
+// different times. Peers are cut off, die, leave and restart. Handlers are quick, slow, silent, failing or busy.
 //
-// What the judge holds against a run:
-//  1. No life of a receiver handles a message twice.
-//  2. A message that is not idempotent is handled at most once by all of them.
-//  3. Each message ends exactly once, by its deadline (unless its sender's life ended), and nothing follows.
-//  4. `acknowledged` was handled; `Handled::no` was not, nor will be.
-//  5. No bound is exceeded, and the windows granted by an inbox are never more than it takes.
-//  6. One life of a receiver handles the ordered messages of one life of a sender to one name in order.
+// Invariants
+//  1. No incarnation of a receiver handles a message twice.
+//  2. A message that is not idempotent is handled at most once in all.
+//  3. Each message has exactly one outcome, by its deadline, unless its sender has died.
+//  4. An `acknowledged` message was handled. One with `Handled::no` was not, and never will be.
+//  5. No bound is exceeded, and an inbox never grants more window than it has room for.
+//  6. An incarnation of a receiver handles the ordered messages from one incarnation of a sender to one name in order.
 
 #include <cstdint>
 #include <functional>
@@ -156,7 +155,7 @@ private:
     std::vector<Receiver> receivers_;
     std::map<std::pair<std::size_t, std::size_t>, Link> links_;
     std::vector<Message> messages_;
-    std::map<std::pair<std::uint64_t, MessageSequence>, std::size_t> by_id_;  // Sender's life and sequence.
+    std::map<std::pair<std::uint64_t, MessageSequence>, std::size_t> by_id_;  // Sender's incarnation and sequence.
     std::map<Lane, std::size_t> lanes_;                                       // The latest that was handled.
     OutboxConfig outbox_config_;
     InboxConfig inbox_config_;

@@ -85,7 +85,7 @@ public:
 
     // For a mirror. The entry was heard of earlier than when its digest came here.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
-    // The entry is gone, by somebody's word.
+    // The entry is gone, by another node's report.
     void unlist(const base::EndpointId& id, base::TimePoint now, Effects& out);
     // Nobody would hear a refutation: who is under suspicion is so no more.
     void withdraw_suspicions(Effects& out);
@@ -149,7 +149,7 @@ public:
     [[nodiscard]] const std::deque<Death>& deaths() const { return deaths_; }
     // Another running node that has this node's key.
     [[nodiscard]] const std::optional<DuplicateKey>& duplicate_key() const { return duplicates_.duplicate_key(); }
-    // Newer words in this node's name that it did not say.
+    // A newer digest with this node's key, which it did not write.
     [[nodiscard]] std::uint64_t contests() const { return duplicates_.contests(); }
     [[nodiscard]] std::size_t suspicions() const { return suspicions_.size(); }
     [[nodiscard]] bool is_suspected(const base::EndpointId& id) const { return suspicions_.find(id) != nullptr; }
@@ -243,7 +243,7 @@ private:
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
-    base::TokenBucket echoes_;  // Words under our key that count lower than ours, read all the same.
+    base::TokenBucket echoes_;  // Limits reading older digests with our key.
     std::deque<Death> deaths_;
     Counters counters_;
 };

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the tests of this folder share: fixed keys, signed messages of others, and effects picked by kind.
+// Helpers for the tests of this folder: fixed keys, signed messages of other nodes, and effects by kind.
 
 #include <cstdint>
 #include <string>

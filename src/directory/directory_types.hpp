@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of the directory: its settings, what it knows of a member, what it has to say.
+// The types of the directory: its settings, its entries and its effects.
 
 #include <array>
 #include <cstdint>
@@ -39,7 +39,7 @@ public:
     virtual bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) = 0;
 };
 
-// Hears what the directory takes for true, in the bytes that were signed: words of others that it accepted, and its
+// Hears what the directory takes for true, in the bytes that were signed: messages of others that it accepted, and its
 // own. What the directory does never depends on it.
 class Witness {
 public:
@@ -102,7 +102,7 @@ struct Config {
     RateLimit contests{8, 32};  // Signed messages against zombies offered by sync peers.
 };
 
-// Members up to which a mesh counts as small: a word of each to each, every ten seconds, costs next to nothing.
+// Members up to which a mesh counts as small: a digest from each to each, every ten seconds, costs next to nothing.
 inline constexpr std::size_t kSmallMeshMax = 32;
 // Who follows the mesh through this node.
 enum class Observers : std::uint8_t { none, some };
@@ -127,7 +127,7 @@ std::string_view name(Source source);
 enum class RemovalCause : std::uint8_t { left, died, stale, displaced, expelled, unlisted };
 std::string_view name(RemovalCause cause);
 
-// refreshed: nothing but sequence, counters and load. restarted: by its own word.
+// refreshed: nothing but sequence, counters and load. restarted: by its own report.
 enum class Change : std::uint8_t { refreshed, changed, restarted };
 
 // Why a signed message was refused. The first six mirror wire::SignedMessageFault.
@@ -143,7 +143,7 @@ enum class Refusal : std::uint8_t {
     not_newer,          // A digest at or below the known sequence.
     other_incarnation,  // The same, said by a neighbour of itself, while the known one is of another incarnation of it.
     after_removal,      // A digest at or below the sequence with which the entry was removed.
-    own_echo,           // This node's own words, come back.
+    own_echo,           // This node's own message, echoed back.
     self_accusation,    // Somebody accuses itself.
     unknown_accuser,
     unknown_accused,
@@ -206,7 +206,7 @@ struct Death {
 
 // Why a signed message is broadcast.
 enum class Cause : std::uint8_t {
-    passed_on,  // The words of others, or proof of what was said before.
+    passed_on,  // Another node's message, or a repetition of our own.
     first,      // Of this node itself; see own_digest.hpp.
     change,
     refresh,

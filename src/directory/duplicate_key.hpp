@@ -1,18 +1,16 @@
 #pragma once
 
-// Another running node that has this node's key, as after a copied data directory or a cloned machine. It shows by its
-// digests: they bear this node's signature, this node did not write them, and they are newer than its own.
+// Detects another running node with this node's key, as after a data directory was copied or a machine cloned. The
+// evidence is digests with this node's signature that it did not write.
 //
-// Rules, with their reasons:
-//  1. One such digest proves nothing: a node that restarts with a clock behind hears the last words of its former
-//     incarnation. It answers with a higher sequence, which the dead cannot answer. A second process does, and so
-//     the third within kWindow, each newer than the one before, is the proof. Those that come within kApart count
-//     as one: an answer takes longer, and a new neighbour repeats the last words of the dead in one breath.
-//     Its digests may also count lower than ours, or alike: what was said since this node started, and bears another
-//     beginning, is a duplicate's as well.
-//  2. Of two with one key, the one that started later yields (of two that started in the same millisecond, the one with
-//     the larger addresses): both can tell from each other's digests who that is. What yielding means is the owner's
-//     business.
+// Rules
+//  1. One such digest proves nothing: a node that restarts with a slow clock receives the last digests of its previous
+//     incarnation. It answers with a higher sequence number, which only a running process can outbid. So the proof is
+//     three ever newer digests within kWindow. Digests within kApart count as one, because a new neighbour repeats old
+//     ones in a burst. A digest that is not newer than ours counts too, if it was made after this node started and has
+//     another start time.
+//  2. The node that started later yields, or in a tie the one with the larger addresses. Both can tell that from the
+//     digests. The owner decides what yielding means.
 
 #include <cstdint>
 #include <optional>
@@ -24,7 +22,7 @@
 namespace grapevine::directory {
 
 struct DuplicateKey {
-    std::vector<wire::TransportAddr> addrs;  // Where it is, by its own word.
+    std::vector<wire::TransportAddr> addrs;  // Where it is, by its own report.
     base::TimePoint heard_at;
     std::uint64_t contests = 0;  // Times that it was heard in all.
     bool yields = false;         // This node is the one that does.

@@ -1,8 +1,8 @@
 #pragma once
 
-// Names of members: <mesh>.<type>.<first 6 hex digits of the id>. Where two members of a type share those digits, both
-// show as many more as tell them apart. A name in full is looked up among the living; digits that fit two members, or
-// one living and one recently removed, are ambiguous: a name never resolves to the wrong node.
+// Resolves the names of members, <mesh>.<type>.<first 6 hex digits of the id>. If two members of a type share these
+// digits, both show as many more as tell them apart. Digits that match two members, or a member and a recently removed
+// one, are ambiguous. So a name never resolves to the wrong node.
 
 #include <cstddef>
 #include <functional>

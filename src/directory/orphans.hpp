@@ -1,11 +1,11 @@
 #pragma once
 
-// Accusations by or about somebody whose digest has not come yet. To a new link the last seconds of gossip are repeated
-// in any order, and a message is delivered once: without these, a newcomer that hears of a death before it hears of the
-// dead would take the dead for alive until its entry goes stale.
+// Holds accusations whose author or subject has no digest here yet. A new neighbour replays the last seconds of gossip
+// in any order, and only once. Without this table, a newcomer that gets an accusation before the digest would take a
+// dead node for alive until its entry goes stale.
 //
-// Kept as received, their signatures not yet looked at; they are judged, once, when the missing digest arrives within
-// kOrphanHold. Bound: kOrphansMax; the oldest gives way, and is counted.
+// Accusations are stored unverified, and are checked if the missing digest arrives within kOrphanHold. Beyond
+// kOrphansMax, the oldest is dropped and counted.
 
 #include <algorithm>
 #include <cstdint>

@@ -77,7 +77,7 @@ void OwnDigest::set_load(const wire::Load& load, base::TimePoint now) {
     if (!load_moved(load)) return load_at_.reset();
     if (load_at_) return;
     // The mean of the delay is half of its range.
-    const base::Duration range = 2 * members_ * base::Duration(std::chrono::seconds(1)) / kLoadWordsPerSecond;
+    const base::Duration range = 2 * members_ * base::Duration(std::chrono::seconds(1)) / kLoadDigestsPerSecond;
     const base::Duration delay = range > 2 * config_.gossip_interval ? rng_.between({}, range) : base::Duration{};
     load_at_ = std::max(now + delay, change_after_);
 }

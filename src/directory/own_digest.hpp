@@ -7,7 +7,7 @@
 //  2. Other changes of neighbours are coalesced for change_interval(). In a large mesh, a node that has only gained
 //     neighbours waits for up to gain_wait(), so that a mass join costs one digest for each node.
 //  3. A change of load waits for a random time that grows with the mesh, so that a node gets at most
-//     kLoadWordsPerSecond such digests a second from its whole mesh.
+//     kLoadDigestsPerSecond such digests a second from its whole mesh.
 
 #include <cstdint>
 #include <optional>
@@ -24,7 +24,7 @@ namespace grapevine::directory {
 
 enum class Occasion : std::uint8_t { first, change, refresh, urgent, leaving };
 
-inline constexpr std::int64_t kLoadWordsPerSecond = 2;
+inline constexpr std::int64_t kLoadDigestsPerSecond = 2;
 
 enum class Reporting : std::uint8_t { on_change, regular };  // Of the load and the counters.
 

@@ -82,10 +82,10 @@ SyncSession::SyncSession(Directory& directory, const base::EndpointId& peer, tel
     : directory_(directory),
       peer_(peer),
       source_(directory.sync_source(peer)),
-      life_(ledger, telemetry::Kind::sync_session) {}
+      ledger_entry_(ledger, telemetry::Kind::sync_session) {}
 
-wire::SyncTurn SyncSession::start(Question question) {
-    if (question == Question::about_us) wanted_.push_back(directory_.self());
+wire::SyncTurn SyncSession::start(Purpose purpose) {
+    if (purpose == Purpose::about_us) wanted_.push_back(directory_.self());
     std::ranges::copy(directory_.lost() | std::views::take(kLostAskedMax), std::back_inserter(wanted_));
     pending_.push_back(OpenRange{kSmallest, std::nullopt});
     return compose();

@@ -1,26 +1,24 @@
 #pragma once
 
-// Reconciliation of two directories over one stream, by range-based set reconciliation (Meyer, "Range-Based Set
-// Reconciliation", SRDS 2023, section 3): the peers compare fingerprints of ranges of ids, split the ranges that
-// differ, list the small ones, and exchange only the signed messages in which they differ. Bytes go with the difference
-// times the logarithm of the directory, not with the directory.
+// Anti-entropy between two directories over one stream, by range-based set reconciliation (Meyer, "Range-Based Set
+// Reconciliation", SRDS 2023, section 3). The peers compare fingerprints of ranges of ids, split the ranges that
+// differ, list the small ones, and send only the signed messages that differ. The traffic is proportional to the
+// difference times the logarithm of the directory's size.
 //
-// Rules:
-//  1. The initiator sends start(); then each turn received is answered by at most one turn, until a turn without ranges
-//     and wanted ids, which ends the exchange (wire/mesh.hpp).
-//  2. A range that has its peer's fingerprint is equal and is not mentioned again. One that differs is answered by the
-//     list of entries if they are at most kListMax, else by kBranches fingerprints. A list is answered by the
-//     signed messages the peer lacks and by the ids wanted. The first branches are the octants (table.hpp), whose sums
-//     are kept: so it takes no longer to find that two large directories are equal than two small ones.
-//  3. What does not fit into a turn waits for the next. A turn whose last range starts at the largest id and says
-//     nothing means "I have more to send": the peer must not end. It is followed by whatever the peer has, if only the
-//     range from the smallest id that says nothing ("go on").
-//  4. Signed messages go through Directory::on_signed_message. Members that the peer offers although they have left or
-//     died are contested. The initiator also asks for the members that it has lost, and gets the tombstones that the
-//     peer has.
-//  5. A turn that breaks a rule (ranges or items out of order, items outside their range, lists over their limits,
-//     signed messages that no honest peer passes on, more than kTurnsMax turns) ends the session with an error that
-//     names it.
+// Rules
+//  1. The initiator sends start(). Each turn is answered by at most one turn. A turn without ranges and wanted ids ends
+//     the sync (wire/mesh.hpp).
+//  2. A range with equal fingerprints is done. A differing one is answered with its entries if there are at most
+//     kListMax, or else with kBranches fingerprints. A list is answered with the signed messages that the peer lacks
+//     and the ids that we want. The first branches are the octants of table.hpp, whose sums are cached, so comparing
+//     equal directories takes constant time.
+//  3. What does not fit into a turn waits for the next. An empty last range that starts at the largest id means "more
+//     follows", and the peer must answer. If it has nothing to send, it answers with an empty range from the smallest
+//     id.
+//  4. Signed messages go through Directory::on_signed_message. If the peer offers members that have left or died, we
+//     contest them. The initiator also asks for the members that it has lost, and gets the peer's tombstones.
+//  5. A malformed turn ends the sync with an error that names the rule: ranges or items out of order, items outside
+//     their range, oversized lists, signed messages that no honest peer would forward, or more than kTurnsMax turns.
 
 #include <cstdint>
 #include <deque>
@@ -74,9 +72,9 @@ public:
     void set_neighbor_since(base::TimePoint since) { neighbor_since_ = since; }
 
     // about_us: the peer shall also say what it has of this node, whether it is newer or not (duplicate_key.hpp).
-    enum class Question : std::uint8_t { what_differs, about_us };
+    enum class Purpose : std::uint8_t { what_differs, about_us };
     // The initiator's first turn.
-    wire::SyncTurn start(Question question = Question::what_differs);
+    wire::SyncTurn start(Purpose purpose = Purpose::what_differs);
     // After an error the session is over; the error names the rule that the peer broke.
     base::Result<SyncStep> on_turn(const wire::SyncTurn& turn, base::TimePoint now, Effects& out);
 
@@ -123,7 +121,7 @@ private:
     bool peer_has_more_ = false;
     bool over_ = false;
     SyncTally tally_;
-    telemetry::Life life_;
+    telemetry::LedgerEntry ledger_entry_;
 };
 
 }  // namespace grapevine::directory

@@ -1,13 +1,18 @@
 #pragma once
 
-// Open suspicions: who is accused, by whom, and when the verdict falls. The timeout shrinks with independent accusers,
-// as in Lifeguard (Dadgar, Phillips, Currey 2018), section IV-B: with C accusers beyond the first and K =
-//   suspicion_accusers - 1, timeout = max(min, max - (max - min) * log(C + 1) / log(K + 1)),
-// counted from the first accusation. A confirmed accusation brings the verdict to at most suspicion_min from when it
-// came, never to now: the accused can always answer, whoever lies. An accuser may count half, or not at all; its
-// confirmation then shortens nothing. A suspicion keeps the sequence with which it began: else a stream of accusations
-// would stay ahead of every refutation. If all neighbours of the accused accuse it with full weight, nobody is left who
-// could hear its answer, and the timeout is suspicion_unanimous.
+// The open suspicions: who is accused, by whom, and when it will be declared dead. The timeout shrinks with the number
+// of independent accusers, as in Lifeguard (Dadgar, Phillips, Currey 2018, section IV-B). With C accusers beyond the
+// first, and K = suspicion_accusers - 1, it is
+//
+//   max(min, max - (max - min) * log(C + 1) / log(K + 1))
+//
+// from the first accusation. A confirmed accusation shortens the remaining time to suspicion_min, never to zero, so the
+// accused can always refute. An accuser may have half weight or none, and then its confirmation shortens nothing. If
+// all neighbours of the accused accuse it with full weight, nobody could hear a refutation, and the timeout is
+// suspicion_unanimous.
+//
+// A suspicion keeps the sequence number with which it began. Otherwise a stream of accusations could outrun every
+// refutation.
 
 #include <cstddef>
 #include <map>
@@ -26,7 +31,7 @@ struct Suspicion {
     wire::Sequence sequence;        // Of the accused when the suspicion began.
     base::TimePoint since;
     base::Timeout timeout;
-    telemetry::Life life;
+    telemetry::LedgerEntry ledger_entry;
     std::size_t weight = 0;  // Of all accusers, in halves.
 };
 

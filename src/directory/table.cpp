@@ -13,7 +13,7 @@ Entry& Table::put(SignedMessageRef signed_message, Source source, base::TimePoin
     if (found == entries_.end()) {
         GRAPEVINE_ASSERT(!full(), "room is made before an entry is added");
         Entry fresh;
-        fresh.life = telemetry::Life(ledger_, telemetry::Kind::directory_entry);
+        fresh.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::directory_entry);
         if (const Tombstone* grave = tombstone(id)) {
             fresh.digests = grave->digests;
             fresh.accusations = grave->accusations;
@@ -104,7 +104,7 @@ void Table::bury(const base::EndpointId& id, Tombstone tombstone) {
     }
     if (tombstones_.size() >= config_.tombstones_max) return;
     burial_.insert({tombstone.until, id});
-    tombstone.life = telemetry::Life(ledger_, telemetry::Kind::tombstone);
+    tombstone.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::tombstone);
     tombstones_.emplace(id, std::move(tombstone));
 }
 

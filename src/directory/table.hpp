@@ -1,10 +1,10 @@
 #pragma once
 
-// The entries and the tombstones. An entry is a member's newest digest with its bytes as signed; a tombstone keeps the
-// sequence with which an entry was removed, so that late copies of old digests do not resurrect it, while a newer one
-// does. Bounds: entries_max and tombstones_max. A full table displaces the entry that would be stale first, if two
-// thirds of its time are over, and refuses the newcomer otherwise; a full set of tombstones displaces the one that ends
-// first.
+// The storage of the directory. An entry is a member's newest digest, with its signed bytes. A tombstone keeps the
+// sequence number of a removed entry, so that only a newer digest brings it back.
+//
+// At entries_max, a newcomer displaces the entry that would go stale first, if two thirds of its time are over;
+// otherwise it is refused. At tombstones_max, the tombstone that would expire first is dropped.
 
 #include <algorithm>
 #include <array>
@@ -48,7 +48,7 @@ struct Entry {
     std::size_t unverified_accusations = 0;              // Against this digest, by non-neighbours.
     bool is_update = false;  // By gossip, so that the member has said it about when it was heard.
     base::TimePoint grace_until = base::TimePoint::min();  // It has refuted lately.
-    telemetry::Life life;
+    telemetry::LedgerEntry ledger_entry;
 };
 
 struct Tombstone {
@@ -59,13 +59,13 @@ struct Tombstone {
     base::TimePoint until;
     base::TokenBucket digests;  // Removal does not refill them.
     base::TokenBucket accusations;
-    std::uint64_t started_unix_ms = 0;  // Of the life that is buried.
+    std::uint64_t started_unix_ms = 0;  // Of the incarnation that is buried.
     base::TimePoint heard_at{};         // Of the entry.
     base::TimePoint buried_at{};
     // No neighbour has testified to its death, and it does not refresh its digest. So the same digest brings it back.
     bool is_provisional = false;
     bool is_second_hand = false;  // Made because of a peer's tombstone.
-    telemetry::Life life{};
+    telemetry::LedgerEntry ledger_entry{};
 
     [[nodiscard]] bool refuses(wire::Sequence offered) const {
         return is_provisional ? offered < sequence : offered <= sequence;

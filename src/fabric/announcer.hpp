@@ -1,22 +1,20 @@
 #pragma once
 
-// What a gateway on duty says of its mesh, and when. The gateways of a mesh take turns without a word about it:
+// Decides when a gateway on duty broadcasts the summary of its mesh. The gateways of one mesh (*fellows*) take turns
+// without any coordination.
 //
-//  1. A gateway that hears a fellow say what it would say itself counts that as said. So a mesh costs the backbone what
-//     one speaker costs. Other counts are the same words: two directories of a large mesh rarely agree on them, and the
-//     next refresh evens them out. Only those on duty are heard: a stranger cannot silence a mesh.
-//  2. Each waits one `turn` for each fellow that comes before it in the order of duty, so that the first speaks and the
-//     others need not.
-//  3. A change is said when change_interval has passed since this node's last word, hence changes coalesce; one of
-//     nothing but counts waits for the next refresh, unless a type's count moved by more than count_change of what was
-//     said: then it is said when count_interval has passed since anybody's. In a large mesh some member always comes or
-//     goes, and nobody acts on counts: if each were worth a word, a mesh's cost would grow with its members.
-//  4. A gateway whose own last word, while others may still hold it, names other gateways than now, says so itself: no
-//     fellow's word replaces it there.
-//  5. A newcomer is greeted: introduction_spread later, at random, unless somebody of the mesh spoke meanwhile. The
-//     rate of greetings is limited (introduction_interval and _burst), that of the whole mesh: a fellow's counts as
-//     well.
-//  6. Unchanged words are said again after 0.9 to 1.0 of `refresh` since anybody said them.
+//  1. A gateway that hears a fellow send what it would send itself counts that as sent, as in Trickle (RFC 6206).
+//     Member counts are ignored in this comparison, because the directories of a large mesh rarely agree on them. Only
+//     fellows on duty count, so a stranger cannot silence a mesh.
+//  2. A gateway waits one `turn` for each fellow before it in the order of duty, so usually only the first sends.
+//  3. A change is sent change_interval after this node's last summary at the earliest. A change of counts alone waits
+//     for the next refresh, because in a large mesh counts change all the time. If a type's count has moved by more
+//     than count_change, it is sent count_interval after anybody's last summary.
+//  4. If this gateway's own last summary names other gateways than it would now, it sends a new one itself, because a
+//     fellow's summary does not replace it.
+//  5. A newcomer to the backbone is sent a summary at a random time within introduction_spread, unless a fellow sends
+//     one first. introduction_interval and introduction_burst limit these greetings for the whole mesh.
+//  6. An unchanged summary is repeated after 0.9 to 1.0 times `refresh` since any fellow sent it.
 
 #include <cstddef>
 #include <optional>

@@ -1,8 +1,8 @@
 #pragma once
 
-// Answers about other meshes, for a while: those with candidates for `positive`, the others for `negative`. What says
-// nothing about the name (refused, busy) is not kept. Answers with candidates stay for `stale`, for when no gateway can
-// tell more. Bound: cache_max names; the one used longest ago gives way.
+// An LRU cache of lookups in other meshes, for cache_max names. An answer with candidates is fresh for `positive`, and
+// is kept for `stale` in case no gateway answers. An empty answer is kept for `negative`. Refusals and `busy` are not
+// cached.
 
 #include <optional>
 #include <string>

@@ -1,10 +1,12 @@
 #pragma once
 
-// Whether an answer can be true. A gateway is believed in nothing: each digest must be signed by its author, be of the
-// mesh, type and digits asked for, be present, be young enough, and be of a member, where the mesh is closed. One bad
-// digest condemns the answer. So a gateway can withhold, but not lie. What remains to it is to call an old digest
-// young: whoever believes it dials an old address, where nobody can answer with the author's key. An older digest than
-// the last one is no lie: gossip reaches one gateway before the other, and none that was cut off.
+// Validates a gateway's answer to a lookup. Each digest in it must be signed by its author, match the mesh, type and
+// digits that were asked for, and be present and young enough. In a closed mesh its author must be a member. One bad
+// digest invalidates the whole answer.
+//
+// So a gateway can withhold nodes, but not invent them. It can understate a digest's age, but that only leads to an old
+// address, where nobody else can prove the key. An older digest than the last one is accepted, because gossip reaches
+// gateways at different times.
 
 #include <vector>
 

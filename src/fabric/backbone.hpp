@@ -1,36 +1,33 @@
 #pragma once
 
-// The meshes of a fabric as their gateways tell them: what this node says of its own mesh while it is on duty, and what
-// it heard of others.
+// The *backbone* is a gossip topic on which gateways broadcast signed summaries of their meshes. This class sends the
+// summary of the own mesh while this node is on duty, and collects those of the other meshes in the fabric. A *fellow*
+// is another gateway of the own mesh.
 //
-// Rules, with their reasons:
-//  1. Only gateways on duty (duty.hpp) subscribe to the topic and speak there; announcer.hpp has when.
-//  2. A summary counts only if its signature holds, it is of this fabric, it is newer than what is known of its signer,
-//     and the signer names itself among the gateways: a gateway speaks for its mesh, nobody else. What is cheap to
-//     check comes before the signature. All else is refused and counted by cause.
-//  3. The larger sequence wins, whatever any clock says. The first one is the wall time of the start; hearing its own
-//     signature on a sequence not below its own, this node jumps above it and speaks again. So a neighbour that
-//     hands over an outdated summary of its own is reminded of its newest one: it may have restarted with its clock
-//     behind, and would else not be heard until its grave is gone. Staleness is judged by the receiver's monotonic time
-//     alone.
-//  4. A closed mesh's summary counts only with a ticket of the authority that is pinned for that mesh, or else was seen
-//     first. A gateway that speaks for the mesh already, or is named by one that does, may name another authority: so a
-//     mesh changes it, gateway by gateway, and meanwhile the tickets of both count. Where a mesh was first heard of as
-//     an open one, it stays open, for as long as it is known: whoever must be sure pins the authority.
-//  5. What is kept, and who gives way when a table is full, is mesh_table.hpp's.
-//  6. A summary that names a gateway which is new here, or whose signer was started again, makes this node say its own
-//     again, and so does a neighbour on the topic that nobody named: they have heard nothing yet, and a refresh may be
-//     a minute away.
-//     A gateway that others have named, but that has never spoken, is not known to have been started again. So one that
-//     has heard of no mesh by the time of the last greeting speaks once as if in another incarnation.
-//  7. Summaries of the own mesh are heard, too: they spare this node its own words, and those of gateways that this
-//     part of the mesh does not know tell that the mesh is split (OwnMeshElsewhere).
-//  8. A seed that is neither a fellow nor named by any summary is tried for ever: a topic can fall into parts, the
-//     gateways of one mesh in a part of their own for example, and none of them would notice, having neighbours.
+// Rules
+//  1. Only gateways on duty (duty.hpp) join the topic. announcer.hpp decides when they send.
+//  2. A summary is accepted only if it is for this fabric, is newer than its signer's last one, names its signer among
+//     the gateways, and has a valid signature. The cheap checks come first. Refusals are counted by cause.
+//  3. The higher sequence number wins. The first one is the wall time at the start. A node that sees its own signature
+//     on an equal or higher number jumps above it and sends again. A neighbour that sends an outdated summary of its
+//     own is sent its newest one, because it may have restarted with a slow clock. Staleness is judged only by the
+//     receiver's monotonic clock.
+//  4. The summary of a closed mesh needs an admission ticket from the authority that is pinned for that mesh, or else
+//     was seen first. A known gateway, or one that it names, may introduce another authority; meanwhile the tickets of
+//     both are accepted. A mesh that was first seen as open stays open while it is known. Pin the authority to prevent
+//     that.
+//  5. mesh_table.hpp has the rules of storage and eviction.
+//  6. This node repeats its summary for a new or restarted gateway, and for a neighbour that no summary names, because
+//     the next refresh may be a minute away. Others cannot tell that a gateway has restarted if it has never sent a
+//     summary. So a gateway that has heard of no mesh when the greetings are over sends one, as a new incarnation.
+//  7. Summaries of the own mesh are processed too. They suppress our own, and one from an unknown gateway shows that
+//     the mesh is partitioned (OwnMeshElsewhere).
+//  8. A seed that is neither a fellow nor named in a summary is tried for ever. Otherwise the topic could stay
+//     partitioned, since every gateway has neighbours in its own part.
 //
-// Bounds are in BackboneConfig; each has a counter. `from` is the neighbour that handed a summary on. The key, the Rng
-// and what the configuration points to outlive the backbone. Nothing here sets a timer: call on_deadline at
-// next_deadline. A node that goes off duty keeps what it heard until that is stale.
+// The bounds are in BackboneConfig, and each has a counter. `from` is the neighbour that forwarded a summary. The key,
+// the Rng and the objects in the configuration must outlive the backbone. Call on_deadline at next_deadline. A node
+// that goes off duty keeps the summaries until they are stale.
 
 #include <optional>
 #include <string_view>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Who of a mesh's gateways is on duty, and where they meet. Each member computes both from what it knows already, so
-// they cost no message; members that know the same gateways come to the same result.
+// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's topic.
+// Each member derives both from its directory, so this needs no messages.
 
 #include <cstddef>
 #include <string_view>

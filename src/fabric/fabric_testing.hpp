@@ -1,7 +1,7 @@
 #pragma once
 
-// What the tests of this folder share: fixed keys, summaries and digests of others, one backbone with the effects of
-// its last input.
+// Helpers for the tests of this folder: fixed keys, summaries and digests of other nodes, and a backbone with the
+// effects of its last input.
 
 #include <cstdint>
 #include <map>

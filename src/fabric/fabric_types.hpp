@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of the backbone: its settings, what a node says of its own mesh, what it has to say of others.
+// The types of the backbone (backbone.hpp): its settings, the state of the own mesh, and its effects.
 
 #include <array>
 #include <cstddef>
@@ -131,7 +131,7 @@ enum class Refusal : std::uint8_t {
     duplicate,        // The sequence that is known already.
     not_newer,        // Below it.
     after_removal,    // Not above the sequence with which the signer's entry was removed.
-    own_echo,         // This node's own words, come back.
+    own_echo,         // This node's own message, echoed back.
     implausible,      // A sequence of ours that leaves no room above it.
     not_a_gateway,    // The signer does not name itself.
     other_authority,  // Than the pinned one, or the first that was heard.

@@ -1,7 +1,7 @@
 #pragma once
 
-// A query on its way: who waits for it, which gateways were asked, and what they said. Plain data and pure
-// functions; resolver.hpp has the rules.
+// The state of a lookup in flight: who waits for it, which gateways were asked, and what they answered. resolver.hpp
+// has the rules.
 
 #include <cstdint>
 #include <map>

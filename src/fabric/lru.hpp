@@ -1,7 +1,6 @@
 #pragma once
 
-// A map of at most `limit` entries, in which the one used longest ago gives way to a new one. Iteration follows the
-// keys.
+// A map of at most `limit` entries that evicts the least recently used one. Iteration is in the order of keys.
 
 #include <cstddef>
 #include <cstdint>

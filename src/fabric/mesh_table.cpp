@@ -95,7 +95,7 @@ Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
     });
     mesh.authority = summary.authority;
     const auto known = mesh.speakers.find(signer);
-    // Each life begins its sequence with the time in milliseconds, and speaks far more seldom.
+    // Each incarnation begins its sequence with the time in milliseconds, and speaks far more seldom.
     placed.has_newcomer |= known != mesh.speakers.end() &&
                            summary.sequence.value > known->second.summary.sequence.value + kSummariesMissedMax;
     const bool changed = known == mesh.speakers.end() || differs(known->second.summary, summary);

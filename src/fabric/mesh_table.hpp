@@ -1,24 +1,22 @@
 #pragma once
 
-// What was heard of the meshes: one entry a mesh and speaker, and graves of those that went.
+// Stores the newest summary of each *speaker*, a gateway that has sent one, and tombstones (graves) of those that are
+// gone.
 //
-// Rules, with their reasons:
-//  1. A signer speaks for one mesh. If it says newer words for another, its entry moves: one key takes one place.
-//  2. An entry goes stale when it was not refreshed for the staleness window, by this node's monotonic time. Its grave
-//     keeps the sequence for grave_life, so that a recorded summary does not bring a mesh back soon.
-//  3. A mesh is closed by the authorities that its speakers name; backbone.hpp has who may name which.
-//  4. In an open mesh anybody may speak. The first speaker of a mesh is vouched for, and so is, for good, whom a
-//     vouched speaker names as a gateway. When speakers_max is reached, one that is vouched for takes the place of the
-//     one heard of last that is not; nobody else is taken. So the gateways that came first cannot be pushed out by
-//     strangers who name each other.
-//  5. A speaker gives way to a fellow that it names itself, and that no longer names it: the fellow knows better that
-//     it is not on duty any more. One whom it did not name cannot do that.
-//  6. When meshes_max is reached, a new mesh takes the place of the one that appeared last, if that is on probation (it
-//     appeared less than `probation` ago) and nobody asked for it within used_for; else it is refused. So a flood of
-//     invented names displaces its own kind, and never a mesh that is in use or known for long. The own mesh and
-//     pinned ones are never displaced, and a pinned one displaces any mesh that nobody asked for.
+// Rules
+//  1. A key speaks for one mesh. A newer summary for another mesh moves its entry.
+//  2. An entry goes stale when it is not refreshed, by this node's monotonic clock. Its tombstone keeps the sequence
+//     number for grave_life, so that a replayed summary does not bring the mesh back.
+//  3. The authorities of a mesh are those that its speakers name. backbone.hpp says who may name which.
+//  4. Anybody may speak for an open mesh. Its first speaker is *vouched for*, and so is every gateway that a vouched
+//     speaker names. At speakers_max, only a vouched speaker is accepted, in place of the newest unvouched one. So
+//     strangers who name each other cannot displace the first gateways.
+//  5. A speaker is displaced by a gateway that it names and that no longer names it, because it has gone off duty.
+//  6. At meshes_max, a new mesh displaces the newest one, if that is younger than `probation` and was not looked up
+//     within used_for. Otherwise it is refused. So invented names displace only each other. The own mesh and pinned
+//     meshes are never displaced, and a pinned mesh displaces any unused one.
 //
-// Bounds: meshes_max, speakers_max, graves_max (the oldest goes); what is over them is counted.
+// The bounds are meshes_max, speakers_max and graves_max, where the oldest is dropped. Each has a counter.
 
 #include <cstddef>
 #include <map>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The values of the resolver: queries, their outcomes, and what it has to say.
+// The types of the resolver: queries, their outcomes, and its effects.
 
 #include <array>
 #include <compare>
@@ -116,7 +116,7 @@ enum class Lie : std::uint8_t {
     other_type,
     other_digits,
     left,          // A node that said goodbye.
-    too_old,       // By the answer's own word.
+    too_old,       // By the age that the answer gives.
     not_admitted,  // To the closed mesh.
     nothing_found,
     count_,

@@ -1,33 +1,29 @@
 #pragma once
 
-// Where is "mesh.type" or "mesh.type.digits"? Queries of this node and of peers, answered from the own directory, the
-// cache, or by gateways that are asked.
+// Resolves "mesh.type" and "mesh.type.digits" to digests, for this node and for peers. It answers from the own
+// directory, from a cache, or by asking gateways. A *fellow* is a gateway on duty (duty.hpp) of the own mesh.
 //
-// Rules, with their reasons:
-//  1. A name of the own mesh is answered by the own directory, at once, whoever asks. An id alone is not resolved here.
-//  2. Another mesh's name is answered from the cache, else by the target's gateways if this node is on duty and knows
-//     them, else by a fellow: a gateway on duty of the own mesh.
-//  3. A fellow is asked with two hops, a gateway of the target mesh with one. A query with one hop is answered from
-//     the directory and never passed on; one with two hops is passed on to the target mesh alone. So a query passes
-//     two gateways at most, and loops are impossible. A query of a peer never waits for one of ours that a fellow
-//     was asked, since two fellows would wait for each other.
-//  4. Peers are served names of other meshes on duty only; off duty a gateway does not hear of them.
-//  5. Of each side of the target mesh (sides_max at once: both halves of a split mesh) at most tries_per_side gateways
-//     are asked, the next one when the one before failed, lied, found nothing, or was silent for per_try. Where they
-//     begin is random, so that load spreads; those who lied or were silent lately come last.
-//  6. What one side found is the answer when the other has ended, too, or after `gathering`: a half of a mesh that
-//     does not answer delays nobody.
-//  7. An answer counts if it can be true (answer_check.hpp). Who gave another is counted by cause and named.
-//  8. One query in flight is asked once, however many ask. Each that waits has exactly one outcome, by its own
-//     deadline at the latest; after the deadline what is known by then, else `deadline`.
-//  9. Answers are kept (answer_cache.hpp) and shown with their age. Peers keep them as well, so that one who asks again
-//     has found nobody there, or somebody who moved: they get kept answers only for `shared`, which is for those who
-//     ask at the same time.
-// 10. If no gateway answers, or none of the own mesh is left to ask, this node goes on with what it knew: the gateways
-//     of a mesh may all restart at once, and that is no reason to lose nodes that run.
+// Rules
+//  1. A name in the own mesh is answered from the directory at once. A bare id is not resolved here.
+//  2. A name in another mesh is answered from the cache. Otherwise a node on duty asks that mesh's gateways, and any
+//     other node asks a fellow.
+//  3. A query to a fellow has a hop limit of two, and one to the target mesh a limit of one. So a query passes at most
+//     two gateways, and cannot loop. A peer's query never waits for one that we sent to a fellow, because two fellows
+//     could deadlock.
+//  4. Only a node on duty resolves the names of other meshes for peers.
+//  5. If the target mesh is partitioned, up to sides_max sides are asked at once. In each, up to tries_per_side
+//     gateways are tried in turn, until one finds something within per_try. The first is random, to spread the load.
+//     Gateways that recently lied or were silent come last.
+//  6. Once one side has found something, the others are awaited for at most `gathering`.
+//  7. Answers are validated (answer_check.hpp). An invalid one is counted by cause, and its sender is reported.
+//  8. Concurrent queries for a name share one lookup. Each has exactly one outcome by its own deadline: what is known
+//     by then, or else `deadline`.
+//  9. Answers are cached (answer_cache.hpp), and returned with their age. Peers have their own caches, so one that asks
+//     again needs fresh data. Peers therefore get a cached answer only for `shared`.
+// 10. If no gateway answers, stale answers are used. A restart of all gateways must not make running nodes unreachable.
 //
-// Bounds are in ResolverConfig: when flights, or waiters of one, are full, or a peer asks too often, the answer is
-// busy; each has a counter. Members, Routes, Rng and what the configuration points to outlive the resolver.
+// The bounds are in ResolverConfig, and each has a counter. A query over a bound or a rate limit is answered as busy.
+// Members, Routes, the Rng and the objects in the configuration must outlive the resolver.
 
 #include <map>
 #include <optional>

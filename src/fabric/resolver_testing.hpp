@@ -1,6 +1,6 @@
 #pragma once
 
-// One resolver with members and routes that a test sets, and the effects of its last input.
+// A test fixture: a resolver with fake members and routes, and the effects of its last input.
 
 #include <map>
 #include <optional>

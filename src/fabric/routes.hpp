@@ -1,7 +1,6 @@
 #pragma once
 
-// What a resolver asks about the meshes around: whom to ask, and whose word counts. Backbone implements it; tests have
-// simpler ones.
+// The interface through which a resolver learns the gateways and authorities of other meshes. Backbone implements it.
 
 #include <string_view>
 #include <vector>

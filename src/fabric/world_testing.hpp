@@ -1,8 +1,8 @@
 #pragma once
 
-// A fabric of whole meshes: the real backbones and resolvers, joined by a topic that floods with delay and loss, and by
-// streams for queries. What surrounds them is modelled: a directory that notices a start after 300 ms and a death
-// after 3 s, and members that are signed digests. Runs in virtual time; the same seed gives the same run.
+// Simulates a fabric with real backbones and resolvers, in virtual time. They are connected by a flooding topic with
+// delay and loss, and by streams for queries. The directories are a model, which learns of a start after 300 ms and of
+// a death after 3 s. A seed determines the run.
 
 #include <cstdint>
 #include <functional>

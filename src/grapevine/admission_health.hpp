@@ -1,7 +1,7 @@
 #pragma once
 
-// What is wrong with a node's admission to its mesh, raised on its health board: others refuse it, its ticket expires
-// soon, has expired or was revoked. The peer says why it refuses; what this node has to show, its own settings say.
+// Raises the health issues of admission: peers refuse this node, or its admission ticket expires soon, has expired or
+// was revoked. The text combines the peer's reason with this node's own settings.
 
 #include <optional>
 #include <string>

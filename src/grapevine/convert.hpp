@@ -1,6 +1,6 @@
 #pragma once
 
-// Between the public headers' types and those of the layers below.
+// Conversions between the public types and the internal ones.
 
 #include <string>
 #include <string_view>

@@ -1,7 +1,7 @@
 #pragma once
 
-// What an Endpoint is made of: a host, the application's protocols and topic listeners, and for a mesh node its mesh
-// part. Connections and streams are looked up by id, so that a late call finds nothing instead of somebody else's
+// The internals of an Endpoint: a host, the application's protocols and topic listeners, and for a Node its MeshPart.
+// Connections and streams are looked up by id, so a call that comes too late finds nothing instead of another
 // connection.
 
 #include <cstdint>

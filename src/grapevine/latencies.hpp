@@ -1,7 +1,7 @@
 #pragma once
 
-// Latencies as counts in buckets that grow with the value: 64 between two powers of two, as HdrHistogram lays them out
-// (Tene 2012), so that a percentile is exact to 1.6 % from nanoseconds to minutes and costs no memory per sample.
+// A histogram of latencies with 64 buckets per power of two, as in HdrHistogram (Tene 2012). Percentiles are accurate
+// to 1.6 % from nanoseconds to minutes, in constant memory.
 
 #include <array>
 #include <chrono>

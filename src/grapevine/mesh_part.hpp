@@ -1,7 +1,7 @@
 #pragma once
 
-// What a mesh node has beyond an endpoint: its data directory, control socket and entry in the registry of running
-// nodes, its listener for mesh events, and the pings that wait for an answer.
+// The parts that a Node has in addition to an Endpoint: its data directory, its control socket, its entry in the
+// registry of running nodes, its event listener, and its pending pings.
 
 #include <chrono>
 #include <functional>

@@ -1,17 +1,16 @@
 #pragma once
 
-// What a node keeps of the network over a restart, in the file `network` of its data directory
+// Saves a node's ports and peers for its next start, in the file `network` of its data directory
 // (io/files/network_file.hpp).
 //
-// Rules, with their reasons:
-//  1. A file that is damaged, too long, of a later version or of another node is not used, and the log says so; the
-//     node starts without it. Of one of another mesh the ports are used, and the peers are not.
-//  2. The file is written when it would say something else than before, apart from ages: another socket, a peer or an
-//     address that is new. That somebody died or left is no reason.
-//  3. A change is written a second after it came, and not sooner than a tenth of the node's age after the last time, at
-//     most a minute: a mesh that forms is kept early, one that lives with much coming and going costs little.
-//  4. If it cannot be written (a full disk), the node goes on. Its health says so, and so its log, and it tries again
-//     every minute.
+// Rules
+//  1. A file that is damaged, too long, of a later version or of another node is ignored, and the log says so. From a
+//     file of another mesh, only the ports are used.
+//  2. The file is written when there is a new socket, peer or address. A death, a departure or a changed age does not
+//     cause a write.
+//  3. A change is written after a second. Writes are at least a tenth of the node's uptime apart, up to a minute. So a
+//     new mesh is saved early, and churn costs little.
+//  4. If the file cannot be written, the node keeps running, raises a health issue, and retries every minute.
 
 #include <filesystem>
 #include <optional>

@@ -1,20 +1,17 @@
 #pragma once
 
-// What a node of a closed mesh is told about admission, and what it keeps of it in its data directory.
+// Loads the admission settings of a node in a closed mesh, and saves later changes in its data directory.
 //
 // Rules
-//  1. What came while the node ran is kept, so that a restart forgets nothing: its own ticket (`ticket`), those for
-//     meshes that it visits (`visit-MESH`), the lists of revocations (`revocations`), and whose tickets count
-//     (`trust`).
-//  2. Of the configured and the kept ticket for a mesh the one counts that holds now; of two, the one that was signed
-//     last, or where that is not known expires later. A kept one of another mesh, authority or node is no
-//     candidate.
-//  3. All lists are looked at; of each authority the highest version wins.
-//  4. The kept trust counts while the configuration says what it said when the trust was kept. Whoever changes the
-//     configuration has the last word.
-//  5. What is configured and bad is an error. What was kept and cannot be read is told in the log and ignored: the
-//     configuration alone must be able to start a node. So a node that was closed while it ran, and whose kept ticket
-//     does not hold any more, starts without one, and can be given another.
+//  1. What the node receives while it runs is saved: its own admission ticket (`ticket`), those for meshes that it
+//     visits (`visit-MESH`), revocation lists (`revocations`), and the trusted authorities (`trust`).
+//  2. If there is both a configured and a saved ticket, the valid one is used. If both are valid, the one that was
+//     signed last wins, or else the one that expires later. A saved ticket for another mesh, authority or node is
+//     ignored.
+//  3. Among all revocation lists, the highest version of each authority wins.
+//  4. The saved authorities apply only while the configured ones are the same as when they were saved.
+//  5. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
+//     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
 
 #include <filesystem>
 #include <optional>

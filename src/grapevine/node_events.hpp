@@ -1,6 +1,6 @@
 #pragma once
 
-// Mesh events of the stack, as the application hears them and as the log shows them.
+// Converts the stack's events to those of the public API, and to log lines.
 
 #include <functional>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The way of other threads to a node: work that is handed over to its loop, for as long as the node lives.
+// Lets other threads post work to a node's loop, for as long as the node exists.
 
 #include <cstddef>
 #include <functional>

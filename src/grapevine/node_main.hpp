@@ -1,6 +1,6 @@
 #pragma once
 
-// node_main() in two halves, for a program that has more commands than running a node.
+// node_main() split into two halves, for a program that has other commands too.
 
 #include <grapevine/node.hpp>
 

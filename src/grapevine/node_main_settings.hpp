@@ -1,13 +1,11 @@
 #pragma once
 
-// The settings of a node: one table gives each its flag, its environment variable, its key in the configuration file,
-// its default and its rule. The first of flag, environment, file and default that has a value wins, whole: lists are
-// not merged.
+// The table of a node's settings. Each has a flag, an environment variable, a key in the configuration file, a default
+// and a rule. The first of these four sources that has a value wins; lists are not merged.
 //
-// Rules:
-// - An unknown key in the file is an error that names file, line and key: the file is ours alone.
-// - An unknown MESH_* variable is only a warning: the environment is shared with other programs.
-// - An empty environment variable counts as unset.
+// - An unknown key in the file is an error that names the file, the line and the key.
+// - An unknown MESH_* variable is only a warning, because other programs share the environment.
+// - An empty variable counts as unset.
 
 #include <array>
 #include <filesystem>

@@ -1,11 +1,11 @@
 #pragma once
 
-// SIGHUP for a node that runs as a service: its settings are read again, from the same flags, environment and files.
+// Reloads a node's settings on SIGHUP, from the same flags, environment and files.
 //
-// 1. At once count: the log's filter and format, tickets, and the list of revocations.
-// 2. Other settings that changed count from the next start. Each is named in the log.
-// 3. Settings that make no sense change nothing.
-// 4. Files that are pipes are not read again: their writer is gone, and the loop must not wait for it.
+//  1. The log's filter and format, admission tickets and the revocation list take effect at once.
+//  2. Other changed settings are named in the log, and take effect at the next start.
+//  3. If the new settings are invalid, nothing changes.
+//  4. Pipes are not read again, because their writer is gone and the loop must not block.
 
 #include <functional>
 

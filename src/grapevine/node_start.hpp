@@ -1,8 +1,8 @@
 #pragma once
 
-// How a node starts, step by step, and the boot trace of it: the root mesh.node.ready with one child a step, each
-// wrapping the work that it names and beginning where the one before it ended. The root begins when the program says
-// that it began, else with the first step, and ends when the node is announced.
+// The steps of starting a node, and their trace. The root span mesh.node.ready has one child per step, without gaps. It
+// begins at the start time that the program gives, or else with the first step, and ends when the node has announced
+// itself.
 
 #include <chrono>
 #include <functional>

@@ -1,7 +1,6 @@
 #pragma once
 
-// When each message of a constant rate is due, counted from the start (<grapevine/producer.hpp>). Exact for
-// any length of time: no rounding adds up.
+// Computes when each message of a constant rate is due (<grapevine/producer.hpp>). Rounding errors do not accumulate.
 
 #include <chrono>
 #include <cstdint>

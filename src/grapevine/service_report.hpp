@@ -1,14 +1,12 @@
 #pragma once
 
-// Tells the service manager that started this program, such as systemd, how its node is (sd_notify(3)).
+// Reports the node's state to a service manager such as systemd (sd_notify(3)).
 //
-// 1. "READY=1" means that the node is in its mesh: it has a neighbour. A node that knows nobody to join through is the
-//    first of its mesh, and ready as soon as it listens. One whose peers do not answer is called ready after kAloneMax:
-//    it has to stay up to be found by them, and its status says what is wrong.
-// 2. The status is one line: how many neighbours, and what its health board holds. It is sent when it changes.
-// 3. Signs of life for the watchdog come from the loop. A loop that is stuck sends none, and the manager restarts the
-//    process.
-// 4. Without a manager this costs nothing: no timer, no descriptor.
+//  1. "READY=1" is sent when the node has a neighbour, or at once if it has no seeds. If its seeds do not answer, it is
+//     sent after kAloneMax, because the node must stay up to be found. The status then says what is wrong.
+//  2. The status is one line with the number of neighbours and the health issues. It is sent when it changes.
+//  3. The loop sends the watchdog's keep-alives, so the manager restarts a process whose loop is stuck.
+//  4. Without a manager there is no timer and no descriptor.
 
 #include <optional>
 #include <string>

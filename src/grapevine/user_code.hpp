@@ -1,8 +1,7 @@
 #pragma once
 
-// Runs callbacks of the application. What a callback throws ends the callback and nothing else: it is told in the log,
-// counted (`loop.exceptions`), and given to the caller, who may have to answer for it. Every call of application code
-// passes through here.
+// Runs the application's callbacks; every call of application code goes through here. An exception ends only that
+// callback. It is logged, counted (`loop.exceptions`) and returned to the caller.
 
 #include <exception>
 #include <optional>

@@ -1,17 +1,17 @@
 #pragma once
 
-// One stack on its sockets, in a runtime: the place where a node meets the kernel.
+// Runs one stack::Stack on real UDP sockets in a Runtime.
 //
-// A turn of the host has two parts. First what is in somebody's way: read all that waits on the sockets, hand it to the
-// stack, write the data that it sends on, report its events. Then, when nothing on the loop is readable any more (at
-// most Runtime::kQuietMax later): do what is due, write everything else (acknowledgements, announcements), arm one
-// timer. So a message crosses a node before the node says that it came, and several turns share one second part.
-// Whoever calls the stack from outside calls touch() afterwards, and any number of touches in a turn of the runtime
-// make one turn of the host. An echo is answered as it is read, and makes no turn.
+// A turn has two parts. The urgent part reads the sockets, feeds the stack, sends the data that it forwards, and
+// reports its events. The deferred part runs when the loop has nothing more to read, at most Runtime::kQuietMax later.
+// It runs the timers, sends acknowledgements and announcements, and arms one timer. So a message is forwarded before it
+// is acknowledged, and several turns share one deferred part. An echo (quic/echoes.hpp) is answered as it is read,
+// without a turn.
 //
-// Timers may run late by an eighth of their distance, at most kTimerSlack, so that near deadlines share a wake-up while
-// the short ones of pacing stay exact. How late they run is told to all stacks of the loop
-// (loop_share.hpp).
+// Call touch() after calling the stack from outside. All touches in one turn of the runtime cause one turn of the host.
+//
+// Timers may run late by an eighth of their duration, at most kTimerSlack. So nearby deadlines share a wake-up, while
+// short pacing timers stay exact. Their lateness is reported to all stacks of the loop (loop_share.hpp).
 
 #include <functional>
 #include <memory>

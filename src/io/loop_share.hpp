@@ -1,7 +1,7 @@
 #pragma once
 
-// What the nodes of one loop have alike, and hold once: verified signed messages, and the load of their process. It
-// lives as long as one of them does, and belongs to the loop's thread.
+// The state that all nodes on one loop share: verified signed messages, and the load of the process. It exists while
+// any of them does, and belongs to the loop's thread.
 
 #include <memory>
 

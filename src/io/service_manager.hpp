@@ -1,12 +1,12 @@
 #pragma once
 
-// What a service manager such as systemd is told: the protocol of sd_notify(3), without its library.
+// Implements the protocol of sd_notify(3), without libsystemd.
 //
-// 1. $NOTIFY_SOCKET names the manager's datagram socket, by an absolute path or, after '@', in the abstract namespace.
-//    Without it there is no manager, and nothing is said.
-// 2. $WATCHDOG_USEC asks for a sign of life at least so often, from the process in $WATCHDOG_PID if that is set.
-// 3. A variable that makes no sense gives a warning in words. It never keeps a program from running.
-// 4. Nothing waits for the manager: a message that it has no room for is refused, and the caller may try again.
+//  1. $NOTIFY_SOCKET names the manager's datagram socket, as an absolute path or, after '@', in the abstract namespace.
+//     If it is unset, nothing is sent.
+//  2. $WATCHDOG_USEC is the longest time between keep-alives. If $WATCHDOG_PID is set, it applies only to that process.
+//  3. An invalid variable causes a warning, never a failure.
+//  4. Sending never blocks. If the manager's queue is full, the call fails and can be retried.
 
 #include <cstdint>
 #include <functional>

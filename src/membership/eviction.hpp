@@ -1,20 +1,20 @@
 #pragma once
 
-// Which neighbour makes room for a newcomer. HyParView draws it at random, so whoever joins often enough, under new
-// keys, ends up as all the neighbours of a node: an *eclipse attack* (Singh, Ngan, Druschel, Wallach, INFOCOM 2006).
-// Random eviction is also what keeps the overlay well mixed while it grows, so it stays, with these limits.
+// Chooses the neighbour to evict for a newcomer. HyParView draws it at random, so an attacker who keeps joining with
+// new keys ends up as all of a node's neighbours: an *eclipse attack* (Singh, Ngan, Druschel, Wallach, INFOCOM 2006).
+// Random eviction also keeps the overlay well mixed, so it stays, with these limits.
 //
-//  1. The neighbour is drawn from the network (base/strangers.hpp) that holds the most places, counting the newcomer.
-//     So by evictions, one network never takes more than half of the places, however long it tries.
-//  2. Neighbours that have lasted kProtectedAfter are evicted at a low rate only. Beyond it a younger one goes, and if
-//     there is none, the youngest. So many networks together need minutes instead of seconds.
-//  3. A node that has to evict more often than kUsualEvictions is *flooded*. Meanwhile it evicts no lasting neighbour
-//     but the youngest, and those of a network from which most newcomers come. These go first for anybody else.
-//  4. Before a neighbour goes for a newcomer of another network, if it is a lasting one or there is a flood, a recent
-//     newcomer of another network goes. If there is none, the view grows as far as it may. So a flood costs no link.
-//  5. The kAnchors oldest neighbours, once they have lasted kAnchorAfter, never go for a newcomer of another network:
-//     the youngest goes instead. So many networks together cannot take the links that were there before them.
-//     After the anchors of Bitcoin Core (Heilman, Kendler, Zohar, Goldberg, USENIX Security 2015, section 7).
+//  1. The victim comes from the network (base/strangers.hpp) that holds the most slots, counting the newcomer. So one
+//     network can never gain more than half of the slots by evictions.
+//  2. Neighbours older than kProtectedAfter are evicted only at a low rate. Beyond it a younger one is evicted, or else
+//     the youngest. So even many networks need minutes instead of seconds.
+//  3. A node that evicts more often than kUsualEvictions is *flooded*. Of its protected neighbours it then evicts only
+//     the youngest, and those in a network from which most newcomers come. The latter are evicted first.
+//  4. If the victim is protected or there is a flood, a newcomer from another network first displaces another recent
+//     newcomer. If there is none, the view grows up to its maximum. So a flood costs no established link.
+//  5. The kAnchors oldest neighbours, once they are older than kAnchorAfter, are never evicted for a newcomer from
+//     another network; the youngest is. These are the anchors of Bitcoin Core (Heilman, Kendler, Zohar, Goldberg,
+//     USENIX Security 2015, section 7).
 
 #include <chrono>
 #include <cstddef>

@@ -1,46 +1,44 @@
 #pragma once
 
 // HyParView (Leitão, Pereira, Rodrigues: "HyParView: a membership protocol for reliable gossip-based broadcast", DSN
-// 2007), on the wire of iroh-gossip 0.101 and with its behaviour. A node keeps a small symmetric active view, over
-// which it talks, and a larger passive view, from which it replaces lost neighbours.
+// 2007), compatible with iroh-gossip 0.101. A node has a small, symmetric *active view* of neighbours, and a larger
+// *passive view* of peers from which it replaces them.
 //
-// Sans-IO: inputs take `now` and append effects; one deadline is pulled. Nothing here fails: a peer's fault costs a
-// counter.
+// It is sans-IO: inputs take `now` and append effects. No input fails; a peer's fault is counted.
 //
-// Followed from iroh, though the paper says otherwise:
-// - A ForwardJoin that ends here sends Neighbor to the newcomer, who becomes active only with its answer: a newcomer
-//   that cannot be reached never takes a slot.
-// - Neighbor is answered with Neighbor, and Join likewise.
-// - A dropped peer first gets a ShuffleReply, so that it does not run out of contacts.
-// - A peer that is not active after its message (other than Disconnect) is disconnected.
-// Different from iroh, invisible on the wire:
-// - Every request ends by answer, refusal, loss of the connection or its timeout. iroh keeps requests that a
-//   ForwardJoin or Join caused for ever, and they then block re-joining and refilling.
-// - An answer that comes after its timeout lengthens the timeout, and prompt ones shorten it again. Otherwise a node on
-//   a slow link dials one passive peer after another, and these handshakes make its link slower still.
-// - A peer that we are just asking to be our neighbour is not disconnected for another message of its own.
-// - While below capacity, passive peers are tried again (backing off), so that an isolated node recovers by itself.
-// - A high-priority Neighbor from a peer with whom a Disconnect was exchanged within parting_hold counts as low: mostly
-//   it crossed that Disconnect on the way, and obeying it makes evictions echo through the overlay for ever.
-// - A settled neighbour that we evict, or that drops us, is asked back now and then for a while, with low priority, and
-//   may take our active view beyond its capacity, up to active_view_max. iroh notices the death of others only after
-//   30 s and may have no live link left but ours; it takes us back as soon as it has room. During a mass join nobody
-//   is settled, so nothing changes there.
-// - The answer to our request is confirmed by one more Neighbor. iroh keeps a mark for each peer that it answered until
-//   it hears another Neighbor from it, and asks nobody while neighbours and marks together reach the capacity: two or
-//   three dead neighbours then are all that it has.
-// - A ShuffleReply makes only a node without neighbours ask at once, since every refusal brings one.
-// - A node that has been in the topic for walk_end_after and has room, up to active_view_max, ends the walk of a
-//   newcomer: nobody loses a place then. Walks that go on end anywhere, and where dead neighbours are noticed late they
-//   fill the view until the last live link is evicted. A mass join at the start of a swarm spreads as in the paper.
-// - A walk that cannot go on ends here instead of vanishing; walks are never longer than our own would be; a message
-//   that names this node as newcomer or origin is refused.
-// - The neighbour that makes room is not quite random (eviction.hpp). Each host has a budget of joins and of walks that
-//   it hands on (base/strangers.hpp). A peer beyond it is told of other peers, and disconnected.
-// - With Growth::by_owner, a contact that has room, up to active_view_max, takes a newcomer, tells it of a few peers,
-//   and starts no walk. A full one starts up to kOwnerWalks. The newcomer's owner knows all members, and fills the view
-//   by ask_for_room; the refill timer only serves a node without neighbours. Hardly anybody is evicted then.
-// - All lists, tables and data of peers are bounded; see the limits below and in views.hpp.
+// Where iroh departs from the paper, we follow iroh:
+// - A ForwardJoin that ends here sends Neighbor to the newcomer, which becomes active only when it answers. So an
+//   unreachable newcomer never takes a slot.
+// - Neighbor and Join are answered with Neighbor.
+// - An evicted peer first gets a ShuffleReply, so that it does not run out of contacts.
+// - A peer that is not active after any message but Disconnect is disconnected.
+//
+// Differences from iroh, all compatible on the wire:
+// - Every request ends with an answer, a refusal, a lost connection or a timeout. iroh keeps some requests for ever,
+//   and they then block rejoining and refilling.
+// - A late answer lengthens the timeout, and prompt ones shorten it again. Otherwise a node on a slow link dials one
+//   passive peer after another, and the handshakes make the link slower still.
+// - A peer with a pending Neighbor request is not disconnected for its other messages.
+// - While the view is not full, passive peers are retried with backoff, so an isolated node recovers by itself.
+// - A high-priority Neighbor counts as low priority within parting_hold after a Disconnect. The two have probably
+//   crossed, and obeying it would make evictions echo through the overlay for ever.
+// - A settled neighbour that we evict, or that evicts us, is invited back for a while with low priority, up to
+//   active_view_max. iroh detects a death only after 30 s, so ours may be its only live link. Nobody is settled during
+//   a mass join.
+// - The answer to our request is confirmed with another Neighbor. Until then iroh counts us as pending, and it refills
+//   nothing while neighbours and pending peers reach its capacity.
+// - A ShuffleReply triggers a request only if there is no neighbour, because every refusal brings one.
+// - A node that has been in the topic for walk_end_after, and has room up to active_view_max, ends a newcomer's random
+//   walk, so that nobody is evicted. Where deaths are detected late, longer walks could evict the last live link. The
+//   mass join of a new swarm spreads as in the paper.
+// - A walk that cannot continue ends here instead of vanishing. Walks are cut to our own length. A message that names
+//   this node as the newcomer or the origin is refused.
+// - Eviction is not purely random (eviction.hpp). Each host has a budget of joins and forwarded walks
+//   (base/strangers.hpp). A peer over it is sent other contacts and disconnected.
+// - With Growth::by_owner, a contact with room up to active_view_max accepts a newcomer, names a few peers, and starts
+//   no walk. A full one starts up to kOwnerWalks. The owner knows all members, and fills the view with ask_for_room;
+//   the refill timer serves only a node without neighbours. Evictions are then rare.
+// - All tables and peer data are bounded; see the limits below and in views.hpp.
 
 #include <array>
 #include <cstddef>

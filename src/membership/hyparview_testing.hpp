@@ -1,6 +1,6 @@
 #pragma once
 
-// One HyParView, peers named by numbers, and its effects as values.
+// A test fixture: one HyParView, numbered peers, and the effects of the last input.
 
 #include <algorithm>
 #include <memory>

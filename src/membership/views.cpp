@@ -15,17 +15,17 @@ Views::Views(const EndpointId& self, std::size_t active_capacity, std::size_t pa
 void Views::add_active(const EndpointId& peer) {
     GRAPEVINE_ASSERT(!active_full() && peer != self_, "the caller makes room and never adds the node itself");
     passive_.erase(peer);
-    if (active_.insert(peer)) lives_[peer] = telemetry::Life(ledger_, Kind::active_peer);
+    if (active_.insert(peer)) ledger_entries_[peer] = telemetry::LedgerEntry(ledger_, Kind::active_peer);
 }
 
 void Views::remove_active(const EndpointId& peer) {
     if (!active_.erase(peer)) return;
-    lives_.erase(peer);
+    ledger_entries_.erase(peer);
     data_.erase(peer);
 }
 
 PassiveAdd Views::demote(const EndpointId& peer) {
-    if (active_.erase(peer)) lives_.erase(peer);
+    if (active_.erase(peer)) ledger_entries_.erase(peer);
     return add_passive(peer);
 }
 
@@ -38,20 +38,20 @@ PassiveAdd Views::add_passive(const EndpointId& peer) {
         result = PassiveAdd::replaced;
     }
     passive_.insert(peer);
-    lives_[peer] = telemetry::Life(ledger_, Kind::passive_peer);
+    ledger_entries_[peer] = telemetry::LedgerEntry(ledger_, Kind::passive_peer);
     return result;
 }
 
 void Views::remove_passive(const EndpointId& peer) {
     if (!passive_.erase(peer)) return;
-    lives_.erase(peer);
+    ledger_entries_.erase(peer);
     data_.erase(peer);
 }
 
 void Views::clear() {
     active_.clear();
     passive_.clear();
-    lives_.clear();
+    ledger_entries_.clear();
     data_.clear();
 }
 

@@ -1,12 +1,11 @@
 #pragma once
 
-// The two views of HyParView as storage: who is in them, what each peer said about itself, and their accounting.
-// The rules of the protocol that move peers between them are in hyparview.hpp.
+// Stores the active and passive views of HyParView, and each peer's data. hyparview.hpp has the protocol.
 //
-// Rules, always true:
-// - A peer is in at most one view, and this node itself is in none.
-// - Neither view exceeds its capacity. A full passive view gives up a random entry for a new one (paper, section 4.4).
-// - Data is kept only for members of a view and only up to kPeerDataBytesMax a peer, so that memory is bounded.
+// Invariants
+// - A peer is in at most one view, and this node is in none.
+// - Neither view exceeds its capacity. A full passive view drops a random entry for a new one (paper, section 4.4).
+// - Data is kept only for peers in a view, and at most kPeerDataBytesMax for each.
 
 #include <cstddef>
 #include <map>
@@ -67,7 +66,7 @@ private:
     telemetry::Ledger& ledger_;
     base::IndexedSet<EndpointId> active_;
     base::IndexedSet<EndpointId> passive_;
-    std::map<EndpointId, telemetry::Life> lives_;  // Of both views.
+    std::map<EndpointId, telemetry::LedgerEntry> ledger_entries_;  // Of both views.
     std::map<EndpointId, wire::PeerData> data_;
 };
 

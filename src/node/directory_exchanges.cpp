@@ -13,8 +13,8 @@ DirectoryExchanges::Exchange* DirectoryExchanges::begin(const base::EndpointId& 
         return nullptr;
     }
     ++counters_.opened;
-    const auto query = elsewhere_.contains(peer) ? directory::SyncSession::Question::about_us
-                                                 : directory::SyncSession::Question::what_differs;
+    const auto query = elsewhere_.contains(peer) ? directory::SyncSession::Purpose::about_us
+                                                 : directory::SyncSession::Purpose::what_differs;
     const ExchangeId exchange = work.next_exchange();
     auto& opened = open_.try_emplace(exchange, Exchange{peer, attempt, {directory_, peer, ledger_}}).first->second;
     wire::SyncTurn turn = opened.session.start(query);

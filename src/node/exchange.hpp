@@ -1,7 +1,7 @@
 #pragma once
 
-// Exchanges of frames with peers (wire/mesh.hpp): each is one stream of the mesh service, begun by whoever has
-// something to ask or to say. Node decides what is said on them, and the layer below carries it.
+// An *exchange* is a short conversation of frames with a peer (wire/mesh.hpp), on one stream of the mesh protocol. Node
+// decides what is sent, and the transport carries it.
 
 #include <cstdint>
 #include <optional>

@@ -1,11 +1,10 @@
 #pragma once
 
-// All gossip topics of a node over one set of peers. Routes inputs by topic, merges deadlines, and lets go of a peer
-// only when no topic has a use for it any more (iroh-gossip 0.101 lets go when any one has none, and dials again when
-// needed).
+// All gossip topics of a node. It routes inputs by topic and merges the deadlines. A peer is disconnected only when no
+// topic needs it; iroh-gossip 0.101 disconnects when any topic is done with it, and dials again.
 //
-// A topic exists from subscribe() until leave(); messages for others are ignored without a reply and counted. Topics
-// are bounded by GossipConfig::topics_max; they are only ever made by this node's own application.
+// A topic exists from subscribe() until leave(), so peers cannot create one. There are at most
+// GossipConfig::topics_max. Messages for other topics are counted and ignored.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,21 +1,19 @@
 #pragma once
 
-// How two nodes behind NATs come together: both must send to the other at the same time, so that each NAT takes what
-// comes in for an answer. Somebody has to arrange that: the two themselves, if they are connected through a relay, or a
-// common neighbour.
+// The signalling for hole punching. Two nodes behind NATs must send to each other at the same time, so that each NAT
+// takes the incoming packet for an answer. They arrange that through a relay, or through a common neighbour.
 //
-//   seek(peer)     A connected peer hears where we wait, and says where it waits: SuggestPaths on both sides.
-//   introduce(via, peer)   A neighbour tells the same to one that is not connected yet: it sends an empty datagram to
-//                  each of our addresses (OpenNats), and our next Initial gets in.
+// - seek(peer) exchanges addresses with a connected peer. Both sides then get SuggestPaths.
+// - introduce(via, peer) asks a neighbour to pass our addresses to an unconnected peer. That peer sends an empty
+//   datagram to each (OpenNats), which lets our next Initial in.
+// - locate(via, who) asks a witness at which address it sees a node, and results in WasLocated. A witness that is not
+//   connected to that node dials it, and knows it next time. If `who` is this node, the witness also names a second
+//   port, with which this node can classify its own NAT.
 //
-// Where that fails, ports may be guessed (paths/port_guessing.hpp). For this, PunchMe also says whether this side is
-// ready, and
-//   locate(via, who)   A witness says where it sees somebody: WasLocated. Whom it is not connected with it dials, so
-//                  that it knows when it is asked again. Asked of this node itself, it also names another port, where
-//                  this node learns how its own router maps.
+// If hole punching fails, birthday-paradox traversal may follow (paths/birthday_traversal.hpp). The frame PunchMe tells
+// whether a side is ready for it.
 //
-// What others say of addresses is unverified, and may name a third party: the layer below sends one or two small
-// datagrams there, and no more.
+// Addresses from others are unverified and may belong to a third party, so each gets only one or two small datagrams.
 
 #include <cstddef>
 #include <cstdint>

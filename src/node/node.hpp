@@ -63,7 +63,7 @@ struct Config {
     std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
     // From where the peer sends gossip, if there is a link.
     std::function<std::optional<base::SocketAddr>(const base::EndpointId&)> source_of{};
-    // Whether ports may be guessed now to reach the peer (paths/port_guessing.hpp).
+    // Whether this node is ready for birthday-paradox traversal to the peer (paths/birthday_traversal.hpp).
     std::function<wire::OuterPorts(const base::EndpointId&)> ports_for{};
 };
 

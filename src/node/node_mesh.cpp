@@ -369,7 +369,7 @@ void Node::update_neighbors() {
     mesh_->directory.set_neighbors(std::move(neighbors), now_, work_.directory);
 }
 
-// Last words go whole to every neighbour: nobody is left to answer a graft after an announcement.
+// The goodbye is pushed to every neighbour, because this node will not be there to answer a graft.
 void Node::say_to_lazy(const directory::Effects& effects) {
     const Topic* topic = gossip_.find(mesh_->topic);
     if (topic == nullptr) return;

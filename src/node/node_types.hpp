@@ -115,7 +115,7 @@ struct ProbePeer {  // Send an ack-eliciting packet over the link.
 };
 struct ProbeSession {  // The session to the peer may be with a former incarnation, or under way to where it was.
     base::EndpointId peer;
-    bool another_incarnation = false;  // By a word of the peer: what comes from there is its newest connection.
+    bool another_incarnation = false;  // The peer said so; its newest connection is the one this came on.
 };
 struct CloseSessions {  // It is not admitted, or not any more; without a peer: nobody is.
     std::optional<base::EndpointId> peer;

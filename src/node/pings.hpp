@@ -1,11 +1,11 @@
 #pragma once
 
-// How peers are reached: whether a peer's service answers, and how fast (ping, pong and echo), and at which address
-// each side sees the other. An introduction is a ping that nobody else hears of: before it come both hellos.
+// Pings, echoes and observed addresses: whether a peer answers, how fast, and at which address each side sees the
+// other. An *introduction* is an internal ping whose purpose is the exchange of hellos that precedes it.
 //
-// A ping ends within kPingMax, the dial included. Of those of the application PingDone tells, of introductions
-// Introduced. With a recorder each is a span from the query to its answer, and its answer tells of the peer's clock;
-// at most kPingSpansMax at a time, what is more is not told.
+// A ping ends within kPingMax, including the dial. PingDone reports the application's pings, and Introduced the
+// introductions. With a recorder, up to kPingSpansMax pings at a time get a span, and their answers measure the peer's
+// clock.
 
 #include <cstddef>
 #include <cstdint>

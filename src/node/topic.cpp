@@ -15,7 +15,7 @@ broadcast::NeighborRole role_of(wire::Priority priority) {
 Topic::Topic(const base::EndpointId& self, const TopicConfig& config, base::Rng& rng, telemetry::Ledger& ledger)
     : membership_(self, config.membership, rng, ledger),
       broadcast_(self, config.broadcast, ledger),
-      life_(ledger, telemetry::Kind::gossip_topic) {}
+      ledger_entry_(ledger, telemetry::Kind::gossip_topic) {}
 
 void Topic::join(const std::vector<base::EndpointId>& peers, base::TimePoint now, TopicEffects& out) {
     membership_.join(peers, now, membership_effects_);

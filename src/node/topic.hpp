@@ -1,10 +1,10 @@
 #pragma once
 
-// One gossip topic: a HyParView and a Plumtree joined. Neighbours that come and go in the first become and end links of
-// the second; everything else passes outward in the order in which it arose.
+// One gossip topic: HyParView chooses the neighbours, and Plumtree broadcasts over the links to them. All other effects
+// are passed on in order.
 //
-// A broadcast message from a peer that is no neighbour is still used (its content is as good as any), and the peer is
-// told, at most once in a while, that it is mistaken; so asymmetric views heal.
+// A broadcast from a peer that is not a neighbour is still delivered. The peer is occasionally told of its mistake, so
+// that asymmetric views heal.
 
 #include <optional>
 #include <variant>
@@ -65,7 +65,7 @@ private:
 
     membership::HyParView membership_;
     broadcast::Plumtree broadcast_;
-    telemetry::Life life_;
+    telemetry::LedgerEntry ledger_entry_;
     // Reused between calls, so that a message costs no allocation here.
     membership::Effects membership_effects_;
     broadcast::Effects broadcast_effects_;

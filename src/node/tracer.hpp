@@ -1,18 +1,17 @@
 #pragma once
 
-// Records what a node does as spans: Node reports its inputs and effects here, and the cores know nothing of it.
+// Creates the spans of a node. Node reports its inputs and effects here, so the protocol cores know nothing of tracing.
 //
 // Rules
-//  1. A span wraps the handling of what it names, and of all that this brings about: a Step begins it, and it ends when
-//     the Step and each Cause that was taken meanwhile are gone. What begins in between is its child. Where nothing is
-//     under way, a span is a child of within(), else a root.
-//  2. An event begins when the input that brought it about came in (Moment), so that the work of noticing it, the check
-//     of a signature above all, lies inside.
-//  3. What outlives its input (joining, an exchange, a retry of a seed) is kept open in a bounded table, is a root, and
-//     links to what caused it, since it cannot lie inside.
-//  4. A signed message of ours is broadcast in a producer span whose context is signed with it. The times of a context
-//     are on the clock of who sends it: a producer caused by a remote span is therefore a root too, with a link.
-//  5. Without a recorder, or where the filter refuses, each call costs a branch or two.
+//  1. A span covers the handling of an input and all its consequences. A Step begins it, and it ends when the Step and
+//     every Cause taken from it are destroyed. Spans that begin meanwhile are its children. Otherwise a span is a child
+//     of within(), or a root.
+//  2. The span of an event begins when its input arrived (Moment), so it includes work such as checking a signature.
+//  3. Work that outlives its input, such as a join, a sync or the retry of a seed, is a root span with a link to its
+//     cause. Such spans are kept in a bounded table.
+//  4. Our signed messages are broadcast in a producer span, whose context is signed with them. A context's times use
+//     the sender's clock, so a producer that a remote span caused is a root with a link too.
+//  5. Without a recorder, or if the filter refuses a span, a call costs a branch or two.
 
 #include <cstddef>
 #include <cstdint>
@@ -179,7 +178,7 @@ private:
         bool remote = false;
         std::optional<base::TopicId> joined;  // The join that ends with this.
     };
-    struct Saying {  // A signed message that is signed and not yet broadcast.
+    struct Saying {  // An own message that is signed but not yet broadcast.
         directory::Cause cause;
         base::EndpointId about;
         telemetry::OpenSpan verdict;  // Accusation and confirmation: suspected, died.

@@ -28,7 +28,7 @@ struct SeedWork {
     base::TopicId topic;
     paths::SeedEffects effects;
 };
-// `told_by`: whose words brought it about, a neighbour's or those of the other side of an exchange.
+// `told_by`: the peer whose message caused it, by gossip or in an exchange.
 struct DirectoryWork {
     directory::Effects effects;
     std::optional<base::EndpointId> told_by;

@@ -1,6 +1,6 @@
 #pragma once
 
-// The four node types of the demo: the budgets that they state, and what they answer.
+// The four node types of the demo, with their budgets and their handlers.
 
 #include <algorithm>
 #include <array>

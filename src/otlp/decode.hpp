@@ -1,9 +1,8 @@
 #pragma once
 
-// The receiver's side: an export request of anybody's (not only ours) to rows for a store. Everything is bounded: what
-// is malformed is an error that names the field, what is over a limit is cut or left out and counted in the result.
-// Unknown fields are ignored, as protobuf has it. A body over its limit is ErrorCode::exhausted, any other error
-// invalid.
+// Decodes an OTLP export request from any sender into rows for a store. Malformed input is an error that names the
+// field. Values over a limit are truncated or dropped, and counted in the result. Unknown fields are ignored. An
+// oversized body is ErrorCode::exhausted, and any other error is invalid.
 
 #include <cstddef>
 #include <cstdint>

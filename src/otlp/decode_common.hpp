@@ -1,6 +1,6 @@
 #pragma once
 
-// What the decoders of the three signals share: the limits and counts of one request, and the way down to its items.
+// Shared by the decoders of the three signals: the limits and counts of a request, and the traversal down to its items.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,11 +1,9 @@
 #pragma once
 
-// AnyValue and KeyValue to what a row keeps of them.
+// Converts AnyValue and KeyValue to the text that a row stores.
 //
-// Rules
-//  1. Texts stay as they are; all else becomes JSON (RFC 8259), which stays valid JSON when it is cut: elements that do
-//     not fit into text_bytes_max are left out, strings in it are shortened.
-//  2. An array or map within depth_max others is null instead.
+// Strings stay as they are, and all other values become JSON (RFC 8259). JSON that exceeds text_bytes_max stays valid:
+// elements are left out, and strings are shortened. An array or a map that is nested in depth_max others becomes null.
 
 #include <string>
 #include <string_view>

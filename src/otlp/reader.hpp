@@ -1,13 +1,12 @@
 #pragma once
 
-// A protobuf message being read, field by field, with errors that name the field and end the reading.
+// Reads a protobuf message field by field.
 //
 // Rules
-//  1. The first error ends the reading of this message and of all that share the Problem: next() says false, values are
-//     zero. Whoever reads needs to look at the Problem once, at the end.
-//  2. A known field of another wire type than it has is an error (the official parsers take it for an unknown field,
-//     and so lose it in silence).
-//  3. Strings are valid UTF-8 (proto3). Groups, which proto3 does not have, are errors.
+//  1. The first error names its field, and stops all readers that share the Problem: next() returns false, and values
+//     are zero. So the caller checks the Problem once, at the end.
+//  2. A known field with the wrong wire type is an error. The official parsers would silently skip it.
+//  3. Strings must be valid UTF-8, and groups are errors, as in proto3.
 
 #include <cstdint>
 #include <string>

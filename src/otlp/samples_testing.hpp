@@ -1,6 +1,6 @@
 #pragma once
 
-// Telemetry to encode, and requests to decode that no encoder of ours would make.
+// Sample records to encode, and unusual requests to decode.
 
 #include <cstdint>
 #include <functional>

@@ -1,29 +1,28 @@
 #pragma once
 
-// Candidate addresses of endpoints, by where they were learned. Addresses are candidates only: which of them works is
-// found out by dialling, and a success is remembered.
+// The candidate addresses of each endpoint, with their sources. Dialling finds out which one works, and a success is
+// remembered.
 //
-// Rules:
-//  1. Each source states the whole set of an endpoint at a time: what a source no longer says, it no longer vouches
-//     for. Only observed addresses add up, since each connection shows one.
-//  2. An address lives while some source vouches for it. Peer data from gossip lasts 5 minutes, as in iroh; an observed
-//     address an hour; a digest's as long as the digest may be remembered (24 h); a ticket's, and one from a former
-//     incarnation of this node, for ever. Addresses for which nobody vouches any more are the last resort: they go when
-//     there is another one, and not before, since a peer without any address cannot be found again.
-//  3. Order of candidates: the most recent success first; then by source: observed, directory, ticket, former
-//     incarnation, peer data, unverified; then the likeliest to lead there from this machine (likelihood.hpp); then by
-//     the address itself, so that every replay dials in the same order.
-//  4. Who was at an address of this machine is on this machine, as a rule. When the machine loses that address, such a
-//     peer is still at its port, so it is tried at loopback, too: the nodes of a laptop that moves to another network
-//     find each other although all addresses that they know of each other ended at once.
-//  5. An address at which this node itself listens leads to nobody else and is no candidate. Private addresses exist in
-//     many networks, and a dial to oneself costs a handshake.
-//  6. Bounds: addresses_max per endpoint (the last in that order go), endpoints_max in all (the one not used for
-//     longest goes), dialled_max in one dial, since each gets a datagram at once. All are counted. Unspecified
-//     and multicast addresses and port 0 cannot be dialled and are refused.
-//  7. A relay is dialled by the address that stands for the peer behind it (relay_addrs.hpp). Relays come first in the
-//     list, kRelaysDialled at most and of one IP version, so that the bound of a dial does not cut them off. A
-//     peer waits only at the relays that its digest names: that a former one worked says nothing.
+// Rules
+//  1. Each update from a source replaces all that this source said about the endpoint. Only observed addresses
+//     accumulate, because each connection shows just one.
+//  2. An address is current while some source vouches for it. Peer data from gossip lasts 5 minutes, as in iroh; an
+//     observed address an hour; a digest's 24 hours; and a ticket's, or one saved by an earlier incarnation, for ever.
+//     Expired addresses are kept until there is another one, because a peer without an address could not be found
+//     again.
+//  3. Candidates are ordered by their most recent success; then by source (observed, directory, ticket, earlier
+//     incarnation, peer data, unverified); then by likelihood.hpp; and then by value, so that simulations are
+//     reproducible.
+//  4. A peer at one of this machine's addresses is probably local. When the machine loses that address, the peer is
+//     also tried on loopback. So the nodes on a laptop find each other after it has changed networks.
+//  5. An address at which this node itself listens is not a candidate. The same private address exists in many
+//     networks, and dialling oneself wastes a handshake.
+//  6. The bounds are addresses_max per endpoint (the last candidates are dropped), endpoints_max in all (the least
+//     recently used is dropped), and dialled_max per dial. Each has a counter. Unspecified and multicast addresses and
+//     port 0 are refused.
+//  7. A relayed peer is dialled at a synthetic address (relay_addrs.hpp). Up to kRelaysDialled relays of one IP version
+//     come first, so that the limit of a dial does not cut them off. Past success does not count for relays, because a
+//     peer is only at those that its digest names.
 
 #include <array>
 #include <cstdint>

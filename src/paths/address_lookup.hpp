@@ -1,24 +1,21 @@
 #pragma once
 
-// Finding nodes without being told their addresses ("address lookup" in iroh). Every way of finding, such as multicast
-// DNS on the local network, pkarr or the DNS, gives hints: who may be where, for how long. This class decides which of
-// them are tried. docs/finding.md tells how to add a way.
+// Decides which discovered addresses to try ("address lookup" in iroh). Discovery mechanisms such as multicast DNS,
+// pkarr and the DNS give *hints*: an id, its addresses and a lifetime. docs/finding.md explains how to add a mechanism.
 //
-// A hint is unverified. Whoever answers proves its key in the handshake, so a false hint can only waste time, or have
-// packets sent to somebody who never asked for them. Rules against both, with their reasons:
-//  1. A hint is tried only if somebody needs it:
-//     - its node is looked for: a seed of which no address answers;
-//     - this node is lonely, that is, without a neighbour in its mesh, and the hint says that its node is in that mesh;
-//     - the mesh is split: the hint's node is in the mesh, and `settle` later the directory still does not have it. Of
-//       all members, only the one with the smallest id (MeshView::speaks) tries it, as one link reunites a mesh.
-//  2. One attempt at a time, of `attempt`. QUIC repeats its first packet after 0.3 s and 0.9 s, so an address gets two
-//     packets, and a third one that ends the attempt. An attempt lasts longer where the hint names a relay, too, to
-//     which a connection has to be made first.
-//  3. An address that did not answer rests for retry_first, twice as long each time, at most retry_max.
-//  4. A lonely node waits `gather` for more hints and begins with the smallest id. So nodes that start at the same
-//     time, and hear the same hints, all join the same one, and not each other in pairs.
-//  5. Tables are bounded. A sender fills hints_of_sender_max places at most, so that one liar cannot fill the table.
-//     When a table is full, the entry goes that would end first.
+// Hints are unverified. The handshake proves the key, so a false hint can only waste time, or direct packets at a third
+// party. These rules limit both:
+//  1. A hint is tried only in three cases. Its node is a seed of which no address answers. Or this node has no
+//     neighbour, and the hint's node is in its mesh. Or the hint's node is in the mesh but still not in the directory
+//     after `settle`, which suggests a partition. In that last case only the member with the smallest id
+//     (MeshView::speaks) tries it, because one link heals the partition.
+//  2. There is one attempt at a time, which lasts `attempt`. QUIC retransmits after 0.3 s and 0.9 s, so an address gets
+//     two packets and a third that closes. An attempt lasts longer if it has to connect to a relay first.
+//  3. An address that did not answer is retried with a backoff from retry_first to retry_max.
+//  4. A node without neighbours collects hints for `gather`, and then starts with the smallest id. So nodes that start
+//     together all join the same node, instead of forming pairs.
+//  5. Tables are bounded, and one sender fills at most hints_of_sender_max entries. A full table drops the entry that
+//     would expire first.
 
 #include <cstdint>
 #include <functional>

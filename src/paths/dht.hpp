@@ -1,11 +1,11 @@
 #pragma once
 
-// Finds one signed item in the BitTorrent DHT, and may leave a newer one there (BEP 5, BEP 44). A client only: it
-// answers nobody and keeps no routing table, so nobody can fill anything here. Sans-IO.
+// A sans-IO client of the BitTorrent DHT that gets one signed item, and can put a newer one (BEP 5, BEP 44). It answers
+// no queries and keeps no routing table, so others cannot fill its memory.
 //
-// The search asks nodes that are ever closer to the target (by XOR of ids, as Kademlia has it): `parallel` at a time,
-// until the `closest` ones that live have answered. Addresses in answers are unverified: each gets one query, and
-// one item if it gave a token. A search asks queries_max nodes at most, whatever it is told.
+// The search is Kademlia's: it asks `parallel` nodes at a time, ever closer to the target, until the `closest` live
+// ones have answered. Addresses in answers are unverified. Each gets one query, and one put if it returned a token. A
+// search asks at most queries_max nodes.
 
 #include <cstdint>
 #include <optional>

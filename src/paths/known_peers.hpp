@@ -1,12 +1,12 @@
 #pragma once
 
-// Whom a node keeps on disk, so that it finds its mesh again after a restart.
+// Chooses the peers that a node saves on disk, to find its mesh again after a restart.
 //
-// Rules, with their reasons:
-//  1. At most `max` peers: members that are there now, then those who were there, the last alive first.
-//  2. Of more living members than fit, those are kept whose id hashes lowest together with the own one. So the choice
-//     stays the same while others come and go, and little is written; and it differs from node to node, so that the
-//     lists of a large mesh together lead everywhere, also when a whole rack does not come back.
+// Rules
+//  1. It keeps at most `max` peers: the current members, and then former ones, the most recently alive first.
+//  2. If there are more members than that, it keeps those whose id hashes lowest together with its own (rendezvous
+//     hashing). The choice is stable under churn, so the file is rarely written. It also differs between nodes, so a
+//     large mesh reconnects even if a whole rack stays down.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,7 @@
 #pragma once
 
-// Which of a peer's addresses is likely to lead there from this machine, judged by the addresses that this machine has.
-// A host with containers announces a dozen addresses of which one or two can be reached from outside; those should be
-// tried first wherever not all can be.
+// Ranks a peer's addresses by how likely they are to work from this machine, given this machine's own addresses. A host
+// with containers announces a dozen addresses, of which only one or two are reachable from outside.
 
 #include <cstddef>
 #include <cstdint>

@@ -10,18 +10,18 @@
 //
 // <id> and <topic> are base32. The topic is BLAKE3(mesh name), so the network reads no names of meshes.
 //
-// Rules, with their reasons:
-//  1. A node without neighbours asks for its mesh: first after 20 to 120 ms (RFC 6762, section 5.2), then 1 s later,
-//     and then at intervals that double up to an hour. If another node asks the same, it need not ask itself. For ids
-//     (look_up) it asks iroh's service, once for each call.
-//  2. A node in a mesh asks in the same way from `split_first` on, so that two halves of a mesh find each other. Of all
-//     members only one does (MeshView::speaks).
-//  3. Everybody who is asked answers after a random time, which grows with the number of nodes that answer, and stays
-//     silent when `enough` others have answered. So 50 nodes do not answer at once. iroh has the same rule.
-//  4. Answers go to everybody, never to the one who asked: a false sender address makes no node send to a third one.
-//  5. Of an answer only the address from which it came counts, so nobody can name the address of somebody else.
-//  6. A query has a random id, where the RFC would like a zero, so that a node does not answer its own.
-//  7. iroh's service has a TTL of 0, and class IN without the bit that flushes caches, as iroh expects.
+// Rules
+//  1. A node without neighbours queries for its mesh after 20 to 120 ms (RFC 6762, section 5.2), then after 1 s, and
+//     then at intervals that double up to an hour. Another node's equal query suppresses its own. Each call of look_up
+//     sends one query for an id to iroh's service.
+//  2. To heal partitions, one member of a mesh (MeshView::speaks) queries in the same way, starting after
+//     `split_first`.
+//  3. A node answers after a random delay that grows with the number of responders, and not at all if `enough` others
+//     have answered. iroh does the same.
+//  4. Answers are always multicast, so a forged source address cannot direct traffic at a third party.
+//  5. Only the source address of an answer is used, so nobody can announce another host's address.
+//  6. A query has a random id instead of the RFC's zero, so that a node can recognize its own.
+//  7. iroh's service has a TTL of 0 and class IN without the cache-flush bit, as iroh expects.
 
 #include <cstdint>
 #include <map>

@@ -50,7 +50,7 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
     const bool is_of_two = std::any_of(observations_.begin(), observations_.end(), [&](const Observation& other) {
         return is_alike(other) && other.vantage != vantage;
     });
-    // Of two words of one peer, the order is that in which the NAT chose the ports: it shows whether it counts.
+    // Of two reports of one peer, the order is that in which the NAT chose the ports: it shows whether it counts.
     if (is_known && is_of_two) return;
     // Where the peer sees this node elsewhere than before, what it saw at the other port is outdated as well.
     std::erase_if(observations_, [&](const Observation& old) {
@@ -77,7 +77,7 @@ void ObservedAddresses::forget(const base::EndpointId& by) {
     observations_ = std::move(kept);
 }
 
-// Words from outside before those from the own network, and among these the words of members.
+// Reports from outside count before those from the own network, and those of members before others.
 std::vector<ObservedAddresses::Observation> ObservedAddresses::believed(base::IpFamily family) const {
     std::vector<Observation> words;
     for (const Observation& observation : observations_)

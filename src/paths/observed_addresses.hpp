@@ -1,25 +1,18 @@
 #pragma once
 
-// What peers say at which address they see this node, and what that tells of the network address translators (NATs) in
-// front of it. Nobody can see that by himself, and there is no STUN server: two peers suffice, or one that answers at
-// two ports (as RFC 5780 asks one server).
+// Learns this node's public address and the type of its NAT from the addresses at which peers see it. This replaces a
+// STUN server. Two peers suffice, or one that answers at two ports, as in RFC 5780.
 //
 // Rules
-//  1. One word a peer is kept for each of its ports and IP versions, the newest, while it is connected; at most
-//     kObserversMax, the oldest go.
-//     None is verified: the IP address that most of them name counts, and of equally many the one that was
-//     named last. So they are few: when the router gets another address, old words are soon outvoted.
-//     A peer in the same private network sees an address of that network, which says nothing of the NAT in front of it.
-//     Such a word counts only where there is no other, and it is the first to go.
-//     Words of members of the own mesh count before those of others, who may be anybody: a visitor that lies beside one
-//     honest member is not believed.
-//  2. Mapping, in the words of RFC 4787 section 4.1. none: a peer sees an address that this machine has.
-//     endpoint_independent: peers see one address. Otherwise each peer sees another port: a NAT that counts up
-//     (counted), or that draws them (random).
-//  3. Announced to everybody is an address by which strangers may come, at least after a punch: the one of an
-//     endpoint-independent mapping. To a peer that is about to punch, the next ports of a NAT that counts are told,
-//     too: kPredictedPorts, since others may take some meanwhile; also where one peer alone has spoken, and it may
-//     count.
+//  1. The newest report of each connected peer is kept, for each of its ports and IP versions. Reports are unverified,
+//     so the majority decides the IP address, and the newest report breaks a tie. There are only kObserversMax, so a
+//     new public address soon wins. A report from the same private network counts only if there is no other, and is
+//     dropped first. Reports from members of the own mesh count before those of others.
+//  2. The mapping is classified in the terms of RFC 4787 section 4.1. It is `none` if a peer sees one of this machine's
+//     own addresses, and endpoint_independent if all peers see the same address. Otherwise the NAT is symmetric, and
+//     allocates ports sequentially (`counted`) or at random (`random`).
+//  3. Only an endpoint-independent address is announced to everybody. A peer that is about to punch a hole is also told
+//     the next kPredictedPorts ports, if the NAT is sequential or if a single report leaves that open.
 
 #include <algorithm>
 #include <array>
@@ -101,7 +94,7 @@ public:
 
 private:
     static constexpr std::array<base::IpFamily, 2> kFamilies{base::IpFamily::v4, base::IpFamily::v6};
-    // Ports at which the address that counts was seen, in the order of the words; empty: none counts.
+    // Ports at which the address that counts was seen, in the order of the reports; empty: none counts.
     struct Seen {
         base::SocketAddr ip;  // Port 0.
         std::vector<std::uint16_t> ports;

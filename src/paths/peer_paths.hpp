@@ -1,48 +1,41 @@
 #pragma once
 
-// By which path the datagrams to each connected peer leave. A peer has several paths at once: direct addresses, and
-// relays (relay_addrs.hpp). QUIC knows nothing of it: whoever drives this tells its connections where to send.
+// Chooses the path for the datagrams to each connected peer. A peer can have several paths: direct addresses, and
+// relays (relay_addrs.hpp). QUIC is unaware of them; the owner tells its connections where to send.
 //
-// A path is proven by a probe (wire/path_probe.hpp): a challenge to which the peer answers. Probes are authentic,
-// because their keys come from a connection with the peer, and a nonce shows that the answer came over the path that
-// was asked.
+// A path is validated by a *probe* (wire/path_probe.hpp), a challenge that the peer answers. Probes are authenticated
+// with keys from a connection with the peer, and a nonce ties each answer to its path.
 //
 // Rules
-//  1. Each side chooses its own path: a path is good where what we send arrives. One path is active, the rest are
-//     spare. From its first probe on, all connections with a peer are steered, so that they take packets from wherever
-//     it sends.
-//  2. Nothing is sent while all is well. The active path is measured by the traffic that it carries, and a relay is
-//     kept open by its own connection.
-//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), the active path is in doubt: it
-//     and the spare ones are asked, it first. If it does not answer within 1.5 round trips (between patience_min and
-//     patience_max), the best one that has answered takes its place.
-//  4. A challenge over another path says that the peer itself may be in doubt, so we verify ours as well. Without that,
-//     only one direction of a broken path would heal at once.
-//  5. A direct path beats a relay. Among equals one must be faster by a fifth, and by rtt_gain_min at least. But a
-//     direct path that fails within steady_after is probably poor under load, which probes do not show. Then the relay
-//     is kept for seek_first, and four times as long after each further failure (as RFC 2439 damps routes that flap),
-//     and while the direct path is slower by patience_max.
-//  6. While only a relay leads to a peer, better paths are sought (SeekPaths): at once, then after seek_first, doubling
-//     up to seek_max; and anew when this node is seen elsewhere than before. Two peers that are reached directly are
-//     asked each time where they see us, since a router does not tell when it gets another address. So they are where a
-//     direct path is lost and no other one answers.
-//  7. An address that has never answered is unverified, which may name a third party: each time somebody names it, it
-//     gets kUnverifiedChallenges, and all such addresses of one IP address, or of one IPv6 network (/64), together no
-//     more than config.unverified allows, whoever names them. No peer causes more than config.unverified_of_peer
-//     allows, whatever it names. In a hole punch two suffice: the first opens our NAT, and the peer's
-//     then comes in.
-//  8. A direct path is used only with packets of a size that it was shown to carry (RFC 8899). It is measured before it
-//     is first used, and again after each doubt, at most once in seek_first: a large challenge is sent, and a small one
-//     behind it. If only the small one is answered, the next smaller size is tried, so no timer has to guess how slow
-//     the link is. A path that does not carry kPacketMin is *narrow*, and any other one is better.
-//  9. A peer that never answered or asked is of an older release, or of another program: after kDeafChallenges nothing
-//     more is asked.
-// 10. An open challenge may go out by many routes at once, since nobody knows which one leads to the peer
-//     (port_guessing.hpp). By whichever the answer comes, that is a path.
-// 11. Bounds: peers_max peers, of which a further one is refused, and uses the path by which it came; paths_max paths
-//     of one peer, where the oldest that never answered makes room.
-// 12. Anybody may knock: a challenge with a key that is no secret, whose answer is shorter and says nothing. Who
-//     answers a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
+//  1. Each side chooses the path on which it sends. One path is active, and the others are spare. After the first
+//     probe, all connections with the peer accept packets from any of its paths.
+//  2. No probes are sent while all is well. Traffic measures the active path, and a relay's own connection keeps it
+//     open.
+//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), all paths are probed, the active
+//     one first. If that does not answer within 1.5 round trips (between patience_min and patience_max), the best one
+//     that has answered replaces it.
+//  4. A challenge on another path suggests that the peer has a problem, so we probe our own path too. Otherwise only
+//     one direction of a broken path would heal at once.
+//  5. A direct path is preferred to a relay. Among equals, a path must be faster by a fifth and by rtt_gain_min to take
+//     over. A direct path that fails within steady_after is probably poor under load, which probes do not show. The
+//     relay is then kept for seek_first, and four times as long after each further failure, as in route flap damping
+//     (RFC 2439). It is also kept while the direct path is slower by patience_max.
+//  6. While a peer is only relayed, hole punching (SeekPaths) is tried at once, then with a backoff from seek_first to
+//     seek_max, and again when our public address changes. A router does not announce a new address, so each attempt
+//     also asks two directly reached peers where they see us. So does the loss of the last direct path.
+//  7. An address that has never answered is unverified, and may belong to a third party. It gets kUnverifiedChallenges
+//     each time it is named. config.unverified limits these per IP address or IPv6 /64, and config.unverified_of_peer
+//     per naming peer. Two suffice for hole punching: the first opens our NAT, and the peer's then gets in.
+//  8. A direct path carries only packets of a size that was validated (RFC 8899). The size is measured before the first
+//     use, and after each failure at most once in seek_first. A large challenge is followed by a small one. If only the
+//     small one is answered, the next smaller size is tried, so no timeout is needed. A path that cannot carry
+//     kPacketMin is *narrow*, and is the last resort.
+//  9. A peer that has never sent or answered a probe is another implementation. Probing stops after kDeafChallenges.
+// 10. An *open* challenge is sent to many addresses at once (birthday_traversal.hpp). Whichever answers becomes a path.
+// 11. Beyond peers_max, a peer just uses the path by which it came. Beyond paths_max, a peer's oldest unvalidated path
+//     is dropped.
+// 12. A *knock* is a challenge with a public, fixed key, whose answer is shorter and carries no information. A peer
+//     that answers a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
 
 #include <array>
 #include <cstddef>

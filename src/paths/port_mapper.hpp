@@ -1,24 +1,22 @@
 #pragma once
 
-// Has the router forward a UDP port to this node, so that peers on the internet reach it, and keeps it so.
+// Asks the router to forward a UDP port to this node, and renews the mapping. It is sans-IO.
 //
-// Rules, with their reasons:
-//  1. The gateway is asked by PCP, then by NAT-PMP, then by UPnP, until one grants a mapping. A router that speaks only
-//     NAT-PMP says so when it is asked by PCP, and the other way round (RFC 6887, appendix A).
-//  2. Silence is not waited for long. PCP is asked once and given the 3 s that RFC 6887, section 8.1.1, waits before a
-//     second attempt; what a lost datagram may have cost, NAT-PMP finds out at the same port. NAT-PMP is asked four
-//     times, after 250 ms that double (RFC 6886, section 3.1, has nine times, up to 64 s). With UPnP, a router that
-//     answers nothing has cost seven datagrams and 10 s. A closed port (ICMP) ends both at once.
-//  3. Then there is a pause of retry_after, unless the network changes. Without a gateway nothing is sent; the kernel
-//     is asked again after 1 s, because an address comes before its route, then in doubling steps up to retry_after.
-//  4. A mapping is renewed after half of its lifetime and up to an eighth more, at random; if that fails, after half of
-//     the rest, and so on (RFC 6887, section 11.2.1). It ends with its lifetime, and then everything begins anew.
-//  5. A router that lost its mappings announces that. Then it is asked at once.
-//  6. However often the network changes, and whatever is announced, the same gateway is not asked more often than every
-//     again_after.
+// Rules
+//  1. It tries PCP, then NAT-PMP, then UPnP. A router that speaks only one of the first two says so when it is asked in
+//     the other (RFC 6887, appendix A).
+//  2. Timeouts are short. PCP is sent once and gets 3 s (RFC 6887, section 8.1.1); NAT-PMP uses the same port and makes
+//     up for a lost datagram. NAT-PMP is sent four times, with waits that double from 250 ms (RFC 6886, section 3.1,
+//     has nine). A silent router costs seven datagrams and 10 s in all. An ICMP error ends both protocols at once.
+//  3. After a failure it pauses for retry_after, unless the network changes. Without a default gateway, it asks the
+//     kernel again after 1 s, doubling up to retry_after, because an address appears before its route.
+//  4. A mapping is renewed after half of its lifetime plus a jitter of up to an eighth. If that fails, it is renewed
+//     after half of the rest, and so on (RFC 6887, section 11.2.1). When it expires, everything starts over.
+//  5. If the router announces that it has lost its mappings, it is asked at once.
+//  6. The same gateway is never asked more often than every again_after.
 //
-// What a hostile router can do: have this node announce one wrong address, which changes every again_after at most.
-// Lifetimes are used within lifetime_min and lifetime_max. Answers that do not fit to the challenge are ignored.
+// A hostile router can make this node announce one wrong address, and change it every again_after. Lifetimes are
+// clamped between lifetime_min and lifetime_max. Answers that do not match the request are ignored.
 
 #include <cstdint>
 #include <optional>

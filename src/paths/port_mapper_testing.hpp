@@ -1,6 +1,6 @@
 #pragma once
 
-// A router for tests of port_mapper and upnp_mapper: what it says by UPnP, and how effects are looked at.
+// A fake UPnP router, and helpers for the effects of port_mapper and upnp_mapper.
 
 #include <cstddef>
 #include <string>

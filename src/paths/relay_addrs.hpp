@@ -1,11 +1,11 @@
 #pragma once
 
-// A peer behind a relay as a socket address, so that all that deals with addresses deals with relays, too. Such an
-// address means something in this node alone: it is never sent to anybody, and one that comes from outside is refused.
-// iroh does the same (iroh/src/socket/mapped_addrs.rs).
+// Maps each pair of a relay and a peer to a synthetic socket address, so that code for addresses handles relays too.
+// iroh does the same (iroh/src/socket/mapped_addrs.rs). Such an address is local to this node: it is never sent, and
+// one from outside is refused.
 //
-// Addresses are fd15:70a:510b:1::/64 with a number; at most kRelayedPeersMax are known, and the one that was not used
-// for longest makes room. Whoever still sends there loses a datagram, and learns the new one with the next that comes.
+// The addresses are numbered within fd15:70a:510b:1::/64. Beyond kRelayedPeersMax, the least recently used is dropped.
+// A datagram to a dropped address is lost, and the peer's next datagram brings a new address.
 
 #include <cstddef>
 #include <cstdint>

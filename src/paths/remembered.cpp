@@ -31,12 +31,12 @@ void RememberedPeers::put(Peer peer) {
     sought_until_ = std::max(sought_until_, peer.sought_until);
     const base::EndpointId id = peer.addr.id;
     if (const auto known = peers_.find(id); known != peers_.end()) {
-        peer.life = std::move(known->second.life);
+        peer.ledger_entry = std::move(known->second.ledger_entry);
         known->second = std::move(peer);
         return;
     }
     if (peers_.size() >= config_.peers_max) displace_oldest();
-    peer.life = telemetry::Life(ledger_, telemetry::Kind::remembered_peer);
+    peer.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::remembered_peer);
     peers_.emplace(id, std::move(peer));
 }
 

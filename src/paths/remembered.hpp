@@ -1,25 +1,23 @@
 #pragma once
 
-// Remembered peers: members of the mesh that this node knew and that are not there now. They lead back into the mesh in
-// three situations, in which nothing in gossip does:
+// Redials former members of the mesh. Gossip alone cannot reconnect a node in three situations:
 //
-// - a split ended: its halves saw each other die, and each node now and then tries one of the dead;
-// - this node restarted: it begins with the peers that its former incarnation knew (known_peers.hpp);
-// - this node is alone, because all others left or died, and some of them may be back at their old addresses.
+// - a partition has ended, and each side holds the other for dead;
+// - this node has restarted, and knows only the peers that it saved (known_peers.hpp);
+// - all others left or died, and some may be back at their old addresses.
 //
-// One success is enough: the directories reconcile over that link.
+// One success is enough, because anti-entropy then merges the directories.
 //
-// Rules, with their reasons:
-//  1. One attempt at a time. While this node has neighbours, it looks for whom it lost or knew before its start, for
-//     `sought_for`: every 2 s at first, then as long as half of the time since, at most 30 s. So a split of seconds
-//     heals within seconds, and one of hours costs next to nothing.
-//  2. While it has none, it tries everybody: after a start, and when this machine gets another address, one every 200
-//     ms until each had one attempt; then every 2 s, growing with a tenth of the time alone to 30 s.
-//  3. Who left on purpose is tried by a node without neighbours only: it may be back, but it is not missed.
-//  4. Next is who was tried least; of those, one at random of the `choice` that were alive last. So nobody is left out,
-//     the likeliest come first, and a thousand nodes that lost the same peers do not all dial the same one.
-//  5. Nobody is forgotten for his age, since a mesh may be off for weeks. At most peers_max are remembered; whoever was
-//     alive longest ago goes first.
+// Rules
+//  1. There is one attempt at a time. A node with neighbours tries lost and saved peers for `sought_for`. The interval
+//     starts at 2 s, and grows to half the time since the loss, up to 30 s. So a short partition heals quickly, and a
+//     long one costs little.
+//  2. A node without neighbours tries everybody. After a start or a change of address, it tries each peer once, 200 ms
+//     apart. Then the interval starts at 2 s, and grows to a tenth of the time alone, up to 30 s.
+//  3. A peer that left on purpose is tried only by a node without neighbours.
+//  4. Among the peers with the fewest attempts, the next is a random one of the `choice` most recently alive. So every
+//     peer gets a turn, and a thousand nodes do not all dial the same one.
+//  5. Peers do not expire, because a mesh may be off for weeks. Beyond peers_max, the least recently alive is dropped.
 
 #include <cstdint>
 #include <map>
@@ -93,7 +91,7 @@ private:
         base::TimePoint sought_until;  // Not later than `since`: it left on purpose.
         bool hurried = false;          // Tried at once.
         std::uint32_t tries = 0;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
 
     void put(Peer peer);

@@ -1,7 +1,7 @@
 #pragma once
 
-// What port_mapper and upnp_mapper share: the router of an IPv4 network, what is asked of it, and how far it is
-// believed.
+// The types that port_mapper and upnp_mapper share: an IPv4 router, a request for a mapping, and the checks of its
+// answer.
 
 #include <cstdint>
 #include <optional>

@@ -1,23 +1,20 @@
 #pragma once
 
-// Seeds: the endpoints through which a node enters its mesh.
+// Schedules the attempts to join through *seeds*, the configured contacts of a mesh.
 //
-// Rules, with their reasons:
-//  1. Every seed is tried at once at the start, and for ever: giving up is never final. A failed attempt is followed by
-//     another after a jittered exponential backoff (1 s doubling to 30 s; Brooker, "Exponential Backoff And Jitter",
-//     2015, the "equal jitter" form, so that a thousand nodes that lost one seed do not come back in step).
-//  2. A lost seed is tried again, beginning at the first step of the backoff.
-//  3. Without any neighbour the node is useless, so the first steps are short: 200 ms doubling to the same 30 s.
-//     Becoming isolated makes all seeds due at once that are not being dialled, but never sooner than 200 ms after
-//     their last attempt.
-//  4. Never silent: each wait is announced by SeedRetry with its cause.
-//  5. A seed that is this node itself is skipped. A seed named twice is one seed, with the newer addresses.
+// Rules
+//  1. All seeds are tried at the start, and never given up. Retries use an exponential backoff from 1 s to 30 s with
+//     "equal jitter" (Brooker, "Exponential Backoff And Jitter", 2015), so that a thousand nodes do not return in step.
+//  2. When a seed is lost, its backoff starts over.
+//  3. While the node has no neighbour, the backoff starts at 200 ms. On losing its last neighbour, it retries all seeds
+//     at once, though at least 200 ms after their last attempt.
+//  4. SeedRetry reports each wait, with its cause.
+//  5. A seed that is this node itself is skipped. A seed that is named twice gets the newer addresses.
 //
-// A seed is "live" when the node shares a mesh with it: it is a neighbour, or its entry in the directory is fresh. A
-// live seed is not dialled; otherwise a thousand nodes would fight for the few places in the active view of one seed.
-// An attempt that nobody reports on for attempt_timeout counts as failed. For a node without neighbours it is the
-// shorter isolated_timeout: a Join may be lost with the link of a former incarnation, and to join once more costs one
-// message.
+// A seed is *live* if it is a neighbour or has a fresh entry in the directory. A live seed is not dialled, or a
+// thousand nodes would compete for its few slots. An attempt without a result fails after attempt_timeout. Without
+// neighbours it fails after the shorter isolated_timeout, because a Join can be lost on the link of an earlier
+// incarnation.
 
 #include <cstdint>
 #include <map>

@@ -1,15 +1,16 @@
 #pragma once
 
-// Asks a router by UPnP to forward a port: search, description, external address, mapping (wire/upnp.hpp).
+// Asks a router by UPnP to forward a port. The steps are search, description, external address and mapping
+// (wire/upnp.hpp).
 //
-// Rules, with their reasons:
-//  1. Only the gateway is spoken to. Whatever another device answers to the search, and whatever URL the gateway names
-//     on another host, is ignored: otherwise any device of the network could make this node send HTTP requests.
-//  2. A service without a public address is passed over. Routers describe connections that are not in use.
-//  3. If another host has the wished port, a random one is tried, kPortsMax times.
-//  4. A router that takes only permanent mappings gets one. It stays until remove(), or until the next node with this
-//     port replaces it.
-//  5. One run has at most kCallsMax calls.
+// Rules
+//  1. Only the default gateway is contacted. Answers from other devices, and URLs on other hosts, are ignored.
+//     Otherwise any device on the network could make this node send HTTP requests.
+//  2. A service without a public address is skipped, because routers also describe unused connections.
+//  3. If another host has the port, up to kPortsMax random ones are tried.
+//  4. If the router supports only permanent mappings, it gets one. That stays until remove(), or until another node
+//     with this port replaces it.
+//  5. One run makes at most kCallsMax calls.
 
 #include <cstdint>
 #include <optional>

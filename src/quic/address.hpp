@@ -1,7 +1,7 @@
 #pragma once
 
-// Addresses and time in ngtcp2's form, and back. IPv6 scope ids are not carried: link-local addresses need one and are
-// therefore no candidates.
+// Converts addresses and times to and from the types of ngtcp2. IPv6 scope ids are dropped, so link-local addresses
+// cannot be dialled.
 
 #include <ngtcp2/ngtcp2.h>
 

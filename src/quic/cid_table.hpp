@@ -1,12 +1,10 @@
 #pragma once
 
-// Which connection a packet belongs to: by destination connection id, else by the stateless reset token at its end.
+// Finds the connection of a packet, by its destination connection id or else by its stateless reset token.
 //
-// Rules
-// - Ordered maps, not hash tables: clients choose the first connection id, and must not be able to choose collisions.
-// - In front of them stand the ids that were found last: of the five that a connection has, one is in use, and each
-//   step of a search misses the processor's cache.
-// - Bounded by the connections: each holds at most kCidsPerConnection entries of each kind.
+// - It uses ordered maps, because clients choose the first connection id and could provoke hash collisions.
+// - A small cache of recently found ids avoids most searches. A connection has five ids, but uses only one.
+// - Each connection has at most kCidsPerConnection entries of each kind.
 
 #include <array>
 #include <compare>

@@ -1,13 +1,10 @@
 #pragma once
 
-// What remains of a connection that is over (RFC 9000 section 10.2): its connection ids, so that late packets are not
-// taken for a stranger's, and its CONNECTION_CLOSE, which is said again when the peer has evidently not heard it.
+// A connection in the closing or draining state (RFC 9000 section 10.2). Only its connection ids and its
+// CONNECTION_CLOSE packet are kept, for three PTO.
 //
-// Rules
-// - Everything else is freed at once. It is forgotten after three PTO.
-// - The close, and the acknowledgements in front of it, are repeated on the 1st, 2nd, 4th, 8th ... packet that arrives,
-//   so that two closing ends cannot chatter.
-// - At most kClosedConnectionsMax; beyond, the oldest goes, and its late packets are a stranger's.
+// The packet is repeated in answer to the 1st, 2nd, 4th, 8th ... incoming packet, so that two closing ends cannot keep
+// each other going. Beyond kClosedConnectionsMax the oldest is dropped, and its late packets are treated as unknown.
 
 #include <cstdint>
 #include <map>

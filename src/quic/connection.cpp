@@ -12,7 +12,7 @@ Connection::Connection(Shared& shared, ConnectionRef ref, Origin origin, base::T
     : shared_(shared),
       ref_(ref),
       origin_(origin),
-      life_(shared.ledger, telemetry::Kind::connection),
+      ledger_entry_(shared.ledger, telemetry::Kind::connection),
       starting_(shared.ledger, origin == Origin::outgoing ? telemetry::Kind::dial : telemetry::Kind::handshake),
       heap_(shared.peer_heap_bytes),
       datagrams_(shared.config.limits.datagram_queue_max),
@@ -252,7 +252,7 @@ int Connection::on_handshake_completed() {
     may_send_.reset();
     if (!has_moved_) shared_.dial_budget.on_answered(remote_);
     established_at_ = to_time(last_stamp_);
-    starting_ = telemetry::Life();
+    starting_ = telemetry::LedgerEntry();
     dialing_.reset();
     ++shared_.counters.handshakes_completed;
     secret_ = tls_->export_secret();

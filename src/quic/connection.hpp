@@ -1,27 +1,24 @@
 #pragma once
 
-// One connection: an ngtcp2_conn, its TLS session during the handshake, its streams and datagrams.
+// One QUIC connection: an ngtcp2_conn, its TLS session during the handshake, and its streams and datagrams.
 //
 // Rules
-// - Callbacks of ngtcp2 only record (events, flags); whatever ends the connection is done after the call has returned.
-// - Once ended() is true the connection does nothing more. The endpoint takes ending(), announces Closed, and keeps a
-//   ClosedConnection in its place.
-// - An outgoing connection shows ngtcp2 one fixed path and translates here: dialling needs many addresses, and a client
-//   must not care when its own address changes. The server sees the change and validates it (RFC 9000 section 9).
-//   An incoming connection shows ngtcp2 the true path from the end of the handshake on. During it, ngtcp2 would take
-//   packets from the first address only; here the address may move (duplicates of an Initial come on every path that
-//   the client tries, and the first may be a one-way street), but not before the old one has been quiet for
-//   kInitialRtt. Whoever knows more of the paths to the peer steers an established connection: then ngtcp2 sees the
-//   path that it has for good, whichever its packets take.
-// - The TLS session is released when the handshake is complete, with Config::zero_rtt as soon as the tickets have come
-//   (or did not within kTicketWait): an idle connection costs ngtcp2's state alone.
-// - The acknowledgement of a little data in the midst of a stream waits for kAckWait, so that it can leave with other
-//   data, or cover more (RFC 9000 section 13.2.1). ngtcp2 would wait for an eighth of the round trip, in which nothing
-//   comes, and half of all packets of gossip would be acknowledgements. It waits by not being asked to write: only a
-//   connection that is *stirred* is.
-// - Early data (connection_early.cpp): streams that were opened in a dial keep their refs whatever becomes of it. If
-//   the server rejects it, or the dial starts again with other candidates, they are opened once more in the same order,
-//   which gives them the same ids, and everything written is sent from the start.
+// - The callbacks of ngtcp2 only record events and flags. The connection is closed only after ngtcp2 has returned.
+// - Once ended() is true, the connection does nothing more. The endpoint takes ending(), reports Closed, and replaces
+//   it with a ClosedConnection.
+// - An outgoing connection shows ngtcp2 one fixed path, and translates the addresses here. A dial needs many addresses,
+//   and a client must survive a change of its own. The server validates such a change (RFC 9000 section 9).
+// - An incoming connection shows ngtcp2 the true path once the handshake is complete. Before that, the peer's address
+//   may change after the old one was quiet for kInitialRtt. The client sends its Initial on all paths, and the first to
+//   arrive may work in only one direction.
+// - The owner can *steer* an established connection to another path. From then on ngtcp2 sees one fixed path.
+// - The TLS session is freed after the handshake, so an idle connection costs only ngtcp2's state. With
+//   Config::zero_rtt, it first waits up to kTicketWait for session tickets.
+// - The acknowledgement of a little stream data is delayed for kAckWait, so that it can share a packet (RFC 9000
+//   section 13.2.1). ngtcp2 would wait only an eighth of a round trip, and half of all gossip packets would be
+//   acknowledgements. To delay it, ngtcp2 is asked to write only when the connection is *stirred*.
+// - Streams that are opened for early data keep their refs (connection_early.cpp). If the server rejects the data or
+//   the dial restarts, they are reopened in the same order, get the same ids, and are sent again from the start.
 
 #include <algorithm>
 #include <memory>
@@ -316,8 +313,8 @@ private:
     Shared& shared_;
     const ConnectionRef ref_;
     const Origin origin_;
-    telemetry::Life life_;
-    telemetry::Life starting_;  // Kind::dial or Kind::handshake, until the handshake is over.
+    telemetry::LedgerEntry ledger_entry_;
+    telemetry::LedgerEntry starting_;  // Kind::dial or Kind::handshake, until the handshake is over.
     PeerHeap heap_;
     ngtcp2_conn* conn_ = nullptr;
     std::unique_ptr<TlsSession> tls_;

@@ -1,17 +1,15 @@
 #pragma once
 
-// The candidate addresses of a dial (facts of iroh's own dial fan-out).
+// Dials several candidate addresses at once, as iroh does.
 //
 // Rules
-// - Every packet of the first flights goes to every candidate that is left, so that the fastest wins without a timer
-//   and each attempt opens every NAT on the way. The server takes the duplicates for one connection (same connection
-//   id).
-// - The winner is the source of the datagram that carries the ServerHello, whoever that is: TLS proves the rest. From
-//   then on packets from other addresses are ignored.
-// - A winner that proves to be somebody else (private addresses exist in many networks) is struck off, and the dial
-//   starts again with the rest.
-// - An address that becomes known meanwhile starts a dial again that nobody has answered yet: to wait for the next
-//   repetition of the first flight could take seconds.
+// - Each handshake packet goes to every remaining candidate. So the fastest wins without a timer, and every NAT on the
+//   way is opened. The duplicates have the same connection id, so the server sees one connection.
+// - The winner is the source of the ServerHello, and TLS then proves its identity. Packets from other addresses are
+//   ignored from then on.
+// - A winner with the wrong key is struck off, and the dial restarts with the rest. The same private address exists in
+//   many networks.
+// - A new candidate restarts an unanswered dial, because the next retransmission could be seconds away.
 
 #include <algorithm>
 #include <cstddef>

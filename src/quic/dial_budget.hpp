@@ -1,14 +1,13 @@
 #pragma once
 
-// How much a dial may send to addresses that have not answered. The first packet of a dial has 1,200 bytes and is
-// repeated, so a peer that can make this node dial could otherwise flood a third party with little effort. The numbers
-// are in base/strangers.hpp.
+// Limits what dials send to addresses that have not answered. An Initial has 1,200 bytes and is retransmitted, so a
+// peer that can make this node dial could otherwise flood a third party. The numbers are in base/strangers.hpp.
 //
 // Rules
 //  1. An address that the user gave, or that has worked before, has no limit.
-//  2. Of addresses that are unverified, one in each network gets a packet, and after it one more.
-//  3. A host with which this endpoint has never completed a handshake has one budget for all dials, whoever named it.
-//     For any other host, this budget pays for the packets beyond those.
+//  2. In each network, one unverified address gets a packet and one retransmission.
+//  3. Each host has one budget for all dials. It pays for every packet if this endpoint has never completed a handshake
+//     with the host, and otherwise for the packets beyond those two.
 
 #include <set>
 #include <span>

@@ -1,21 +1,19 @@
 #pragma once
 
-// Echoes: how an idle connection between two grapevine endpoints is probed without QUIC.
+// Cheap liveness probes for an idle connection between two grapevine endpoints, outside of QUIC.
 //
-// A PING takes 2.7 packets, since ngtcp2 adds a PING of its own to every other acknowledgement, and each of them goes
-// through all of its state. An echo is a challenge and an answer of 29 bytes each:
+// A QUIC PING costs 2.7 packets, because ngtcp2 adds its own PING to every other acknowledgement. An *echo* is a
+// challenge and an answer of 29 bytes each:
 //
-//   0x32 (challenge) or 0x33 (answer) · the receiver's connection id (8 bytes) · number (4 bytes, big-endian) · MAC
-//   (16)
+//   0x32 (challenge) or 0x33 (answer) · receiver's connection id (8 bytes) · number (4, big-endian) · MAC (16)
 //
-// QUIC's fixed bit is 0 in them, so an endpoint that does not know them drops them. The MAC is the keyed hash of BLAKE3
-// over all that is before it and one more byte, 1 if the sender dialled and else 0. The key is derived from the
-// connection's exported secret.
+// QUIC's fixed bit is 0, so other endpoints drop them. The MAC is the keyed BLAKE3 hash of the preceding bytes and one
+// more, which is 1 if the sender dialled and otherwise 0. The key comes from the connection's exported secret.
 //
 // Rules
-// - A challenge counts only if its number is above all before, and an answer only if it has the number of the open
-//   challenge: packets that somebody sends again keep no dead peer alive.
-// - A peer that has sent no echo is asked kEchoesInVainMax times. It is of an older release, or another program.
+// - A challenge needs a higher number than all before, and an answer the number of the pending challenge. So replayed
+//   packets cannot keep a dead peer alive.
+// - A peer that has never sent an echo gets only kEchoesInVainMax challenges. It is another implementation.
 
 #include <array>
 #include <cstddef>

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "quic/link_testing.hpp"
-#include "quic/tickets.hpp"
+#include "quic/session_tickets.hpp"
 
 namespace grapevine::quic::testing {
 namespace {

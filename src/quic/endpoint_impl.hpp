@@ -1,7 +1,7 @@
 #pragma once
 
-// The endpoint's inside: it finds the connection for each datagram, keeps deadlines, and visits in flush() only those
-// connections that something happened to. New connections and answers without a connection are in accept.cpp.
+// The internals of the endpoint. It routes each datagram to its connection, keeps the deadlines, and flushes only the
+// connections that have changed. accept.cpp handles new connections and stateless answers.
 
 #include <map>
 #include <memory>

@@ -2,11 +2,9 @@
 
 // The events that wait for poll_event(), in order.
 //
-// Rules
-// - Pieces of one stream that follow each other become one StreamData of up to kDataEventBytes: a receiver of a bulk
-//   transfer handles one event per batch and not one per packet.
-// - Full (Limits::events_max) stops reading: the endpoint drops incoming datagrams, which QUIC repairs. What a
-//   connection itself has to say (Closed above all) is always taken.
+// Consecutive data of one stream is merged into a StreamData of up to kDataEventBytes, so a bulk transfer causes one
+// event per batch instead of one per packet. At Limits::events_max the endpoint drops incoming datagrams, which QUIC
+// retransmits. A connection's own events, such as Closed, are always queued.
 
 #include <cstddef>
 #include <deque>

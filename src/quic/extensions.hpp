@@ -1,19 +1,20 @@
 #pragma once
 
-// What of iroh's extensions to QUIC it takes to get from a relay to a direct path: ngtcp2 knows none of them, so
-// this stands between it and the wire.
+// The parts of iroh's QUIC extensions that are needed to move from a relay to a direct path. ngtcp2 supports none of
+// them, so their frames are handled and rewritten here before it sees them.
 //
-//  - Multipath (draft-ietf-quic-multipath-21), of which we only have path 0: we allow no other (initial_max_path_id 0).
-//    Its packets are those of plain QUIC. Only some frames have another form, and are translated back.
-//  - n0's NAT traversal, which iroh speaks only together with multipath. The server tells its addresses (ADD_ADDRESS).
-//    The client names its own (REACH_OUT), to which the server then sends, and so opens its NAT.
-//  - QUIC address discovery (draft-ietf-quic-address-discovery): a relay tells at which address it sees a client.
-//    Of this one we have both sides.
+// - Multipath (draft-ietf-quic-multipath-21), with path 0 only (initial_max_path_id is 0). Its packets are those of
+//   plain QUIC, except for some frames, which are translated.
+// - n0's NAT traversal, which iroh uses only together with multipath. The server sends its addresses (ADD_ADDRESS). The
+//   client sends its own (REACH_OUT), and the server probes them, which opens its NAT.
+// - QUIC address discovery (draft-ietf-quic-address-discovery), as a client and as a server. A relay tells a client its
+//   public address.
 //
 // Rules
 //  1. Every number is a QUIC varint (RFC 9000 section 16), and frame types have their shortest form.
-//  2. Whatever is not for ngtcp2 becomes a PING and PADDING in place: as long as before, and acknowledged like it.
-//  3. A packet with a frame that is unknown here stays as it is from there on: ngtcp2 judges it.
+//  2. A frame that is not for ngtcp2 is overwritten with a PING and PADDING of the same length, so it is still
+//     acknowledged.
+//  3. From the first unknown frame on, a packet is left unchanged for ngtcp2 to judge.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,9 +1,9 @@
 #pragma once
 
-// Packets of equal size to one place, put together for one send with segmentation offload (UDP GSO).
+// Collects packets for one destination into a batch for UDP GSO.
 //
-// Rule: a batch is up to 64 packets and 65,507 bytes, Linux's limits; all of the size of the first but the last, which
-// may be shorter. A packet that does not fit starts the next batch.
+// A batch has up to 64 packets and 65,507 bytes, which are Linux's limits. All packets have the same size, except that
+// the last may be shorter. A packet that does not fit starts the next batch.
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
 #pragma once
 
-// The memory that a peer makes ngtcp2 allocate for one connection. Flow control does not bound it well: data that comes
-// out of order is kept in blocks of 8 KiB, so that one packet with a hundred single bytes takes a megabyte. ngtcp2 does
-// not tell how much it keeps, so this is its allocator, and counts what it allocates while it reads a packet.
+// An allocator for ngtcp2 that counts the memory which a peer makes one connection use. Flow control does not bound it
+// well: out-of-order data is stored in blocks of 8 KiB, so one packet with a hundred scattered bytes takes a megabyte.
+// ngtcp2 does not report this, so the allocations are counted while it reads a packet.
 
 #include <cstddef>
 

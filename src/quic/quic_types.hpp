@@ -85,7 +85,7 @@ std::string_view name(CloseCause cause);
 struct CloseReason {
     CloseCause cause = CloseCause::application_local;
     std::uint64_t code = 0;
-    std::string text;       // The peer's words: untrusted, at most 256 bytes are kept.
+    std::string text;       // The peer's text: untrusted, at most 256 bytes are kept.
     bool was_deaf = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
 };
 
@@ -210,10 +210,10 @@ struct Config {
     base::Duration idle_timeout = base::Duration(std::chrono::seconds(30));  // As iroh.
     base::Duration keep_alive = base::Duration(std::chrono::seconds(5));     // As iroh; zero switches it off.
     base::Duration handshake_timeout = base::Duration(std::chrono::seconds(10));
-    // Gives out and keeps session tickets (tickets.hpp), accepts early data, and lets a dial with a ticket at hand
-    // carry some: open_stream() and write() then work at once after connect(). Early data lacks forward secrecy with
-    // respect to the ticket's key, and may be replayed: one process takes the same ticket once only, but a copy that
-    // overtakes the original is taken in its place, and the original's data then comes again after its handshake.
+    // Gives out and keeps session tickets (session_tickets.hpp), accepts early data, and lets a dial with a ticket at
+    // hand carry some: open_stream() and write() then work at once after connect(). Early data lacks forward secrecy
+    // with respect to the ticket's key, and may be replayed: one process takes the same ticket once only, but a copy
+    // that overtakes the original is taken in its place, and the original's data then comes again after its handshake.
     bool zero_rtt = false;
     // Whether an address stands for a peer behind a relay: a connection that was dialled there looks for a direct path
     // by itself, if the peer is an iroh endpoint (traversal.hpp). Null: none does.

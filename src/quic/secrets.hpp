@@ -1,13 +1,11 @@
 #pragma once
 
-// What an endpoint derives from its secret key: the keys of stateless reset and Retry, and unpredictable bytes.
+// Derives an endpoint's keys for stateless reset and Retry, and its unpredictable bytes, from its secret key.
 //
-// Rules
-// - Reset tokens (RFC 9000 section 10.3.2) are a function of the key and the connection id alone, so that a node that
-//   restarts with the same key can still reset the connections that it has forgotten.
-// - Connection ids and path challenges are HMAC-SHA256 over a counter and the endpoint's Rng: a replay with the same
-//   key and Rng gives the same bytes, and a peer that has seen any number of them cannot predict the next, which it
-//   could from the Rng alone. A predicted path challenge would be a forged address validation.
+// - A reset token (RFC 9000 section 10.3.2) depends only on the key and the connection id. So a restarted node can
+//   reset the connections that it has forgotten.
+// - Connection ids and path challenges are HMAC-SHA256 of a counter and the endpoint's Rng. So simulations are
+//   reproducible, but a peer cannot predict the next value and forge an address validation.
 
 #include <array>
 #include <cstdint>

@@ -1,12 +1,11 @@
 #pragma once
 
-// The sending side of streams: bytes that wait to be sent or acknowledged, and whose turn it is.
+// The sending side of streams: the buffers of unsent and unacknowledged bytes, and the scheduler.
 //
-// Rules
-// - ngtcp2 keeps pointers into the buffered bytes until they are acknowledged: chunks never move or grow in place
-//   beyond what they reserved.
-// - Streams that have something to send take turns, one packet each, in the order in which they became ready.
-// - A stream that flow control holds back leaves the turn until the next packet from the peer.
+// - ngtcp2 keeps pointers into the buffers until their bytes are acknowledged, so chunks never move or grow beyond
+//   their reserved size.
+// - Ready streams take turns, one packet each, in the order in which they became ready.
+// - A stream that flow control blocks is skipped until the peer's next packet.
 
 #include <array>
 #include <cstddef>
@@ -53,9 +52,9 @@ private:
 };
 
 struct Stream {
-    Stream(StreamRef stream, telemetry::Ledger& ledger) : ref(stream), life(ledger, telemetry::Kind::stream) {}
+    Stream(StreamRef stream, telemetry::Ledger& ledger) : ref(stream), ledger_entry(ledger, telemetry::Kind::stream) {}
     StreamRef ref;
-    telemetry::Life life;
+    telemetry::LedgerEntry ledger_entry;
     SendBuffer out;
     std::uint64_t unconsumed = 0;  // Received and handed to the application, which has not consumed it yet.
     bool writable = true;          // Our side: neither finished by write() nor reset.

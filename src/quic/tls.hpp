@@ -1,19 +1,17 @@
 #pragma once
 
-// TLS 1.3 with mutual raw public keys (RFC 7250, RFC 8446) by GnuTLS, as iroh speaks it: Ed25519 only, no X.509, the
-// 32-byte key is the peer's id.
+// TLS 1.3 with mutual raw public keys (RFC 7250, RFC 8446), by GnuTLS. As in iroh, there is no X.509, and a peer's id
+// is its 32-byte Ed25519 key.
 //
 // Rules
-// - A peer without exactly one 44-byte Ed25519 SubjectPublicKeyInfo fails the handshake, on both sides.
-// - A client fails it, too, unless that key is the id that was dialled, byte for byte; PeerCheck::wrong then says so.
-// - ALPN is mandatory; the server's order decides.
-// - Resumption only if Resumption::on. After it there is no certificate on the wire: the peer's key is the one of the
-//   session that is resumed, which GnuTLS keeps in its session data and, sealed, in its tickets; it must pass the same
-//   checks. Early data needs a ticket that was not used before (tickets.hpp).
-// - A relay that is asked for our address shows an X.509 certificate or a raw key. Neither is checked: its answer is
-//   unverified, like that of any peer, and would be no better with a certificate, since the network can change our
-//   address, too. The client shows no key there.
-// - With Resumption::off no tickets are given, and those of a peer that sends them are read over.
+// - The handshake fails unless the peer presents exactly one 44-byte Ed25519 SubjectPublicKeyInfo.
+// - On a client it also fails, with PeerCheck::wrong, unless that key is the id that was dialled.
+// - ALPN is mandatory, and the server's order decides.
+// - Sessions are resumed only with Resumption::on. The peer's key then comes from the resumed session, and passes the
+//   same checks. Early data needs an unused session ticket (session_tickets.hpp).
+// - For address discovery, a relay's certificate or raw key is not checked, and the client presents no key. The answer
+//   is treated as unverified anyway, because the network can rewrite our address.
+// - With Resumption::off, no session tickets are issued, and those from peers are ignored.
 
 #include <array>
 #include <cstdint>
@@ -33,7 +31,7 @@
 #include "base/result.hpp"
 #include "quic/extensions.hpp"
 #include "quic/quic_types.hpp"
-#include "quic/tickets.hpp"
+#include "quic/session_tickets.hpp"
 
 namespace grapevine::quic {
 

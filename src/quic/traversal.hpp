@@ -1,19 +1,18 @@
 #pragma once
 
-// How a connection that this side dialled through a relay gets to a direct path, if the server is an iroh endpoint:
-// n0's NAT traversal, with what extensions.hpp has of it.
+// Moves a connection that we dialled through a relay to a direct path, if the server is an iroh endpoint. This is n0's
+// NAT traversal, with the frames of extensions.hpp.
 //
 // Rules
-//  1. Over the relay, the server tells its addresses. We name ours to it (REACH_OUT): it then sends to them, which
-//     opens its NAT for us. A round trip later a PING goes to all of its addresses, which opens ours.
-//  2. The client moves the connection (RFC 9000 section 9): the server follows to where the newest packet comes from.
-//     We follow as soon as something authentic comes from an IP address that the server has told. The port may be
-//     another one, behind a NAT that gives each peer its own.
-//  3. A round that brings nothing is repeated kRoundsMax times in all, each after twice the time; and anew when either
-//     side has other addresses, or the direct path is lost. Each may cost a lost PING.
-//  4. The server's addresses are unverified, and may name a third party. So rounds are kGap apart, and kLongGap after
-//     the first kQuickRounds, however often it tells others.
-//  5. A server that takes none of these frames is not asked again: the connection stays on the relay.
+//  1. The server sends its addresses over the relay, and we send ours (REACH_OUT). It probes them, which opens its NAT.
+//     A round trip later we send a PING to all its addresses, which opens ours.
+//  2. The client migrates the connection (RFC 9000 section 9), and the server follows. We migrate when an authentic
+//     packet comes from an IP address that the server has named. The port may differ behind a symmetric NAT.
+//  3. There are up to kRoundsMax rounds, with exponential backoff. They start over when either side's addresses change
+//     or the direct path is lost. Each may cost a lost PING.
+//  4. The server's addresses are unverified, and may belong to a third party. So rounds are always at least kGap apart,
+//     and kLongGap after the first kQuickRounds.
+//  5. If the server does not support these frames, the connection stays on the relay.
 
 #include <algorithm>
 #include <map>

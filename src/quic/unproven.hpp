@@ -1,18 +1,19 @@
 #pragma once
 
-// Incoming connections that have proven nothing yet: what they may cost, how long they may last, and which one makes
-// room. The numbers are in base/strangers.hpp.
+// Limits the cost of incoming connections whose peers have not yet proven that they belong here. The numbers are in
+// base/strangers.hpp.
 //
 // Rules
-//  1. A connection is unproven during its handshake, and with Config::awaits_proof until its owner says otherwise.
-//  2. If all places for handshakes are taken, the oldest of the source that holds the most makes room. A source that
-//     holds as many itself gets a place only from a handshake that has stalled: else a crowd of honest clients of one
-//     host would push each other out for ever.
-//  3. After the handshake, the oldest of the source that holds the most always makes room, and none lasts longer than
-//     kProofWithin. Its peer may send no more than kWindowBytes that were not consumed.
-//  4. A host pays a deposit for each connection, and gets it back with the proof. A host that has nothing left is not
-//     answered. It pays only once it is known to receive at its address, so that nobody can spend another's budget.
-//  5. Until then, handshakes are paid from one budget for all. If that is used up, clients must answer a Retry first.
+//  1. A connection is *unproven* during its handshake. With Config::awaits_proof it stays so until the owner accepts
+//     it.
+//  2. If all slots for handshakes are taken, the oldest handshake of the source with the most is evicted. A source that
+//     has as many itself can displace only a stalled one. Otherwise many honest clients on one host would evict each
+//     other for ever.
+//  3. After the handshake, the oldest connection of the source with the most is always evicted. None lasts longer than
+//     kProofWithin, or may send more than kWindowBytes that were not consumed.
+//  4. A host pays a deposit for each connection, which is refunded with the proof. A host without budget is ignored. It
+//     pays only after its address is validated, so that nobody can spend another host's budget.
+//  5. Before that, handshakes are paid from one shared budget. When it is used up, clients must answer a Retry.
 
 #include <map>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// A limit in bytes a second: the bucket of base/token_bucket.hpp for things that are counted after they came. What
-// comes is always taken, and clear_at() says how long to wait before more.
+// A limit of bytes per second, for data that is counted after it was read. It never refuses; clear_at() tells when to
+// read again. It is built on base/token_bucket.hpp.
 
 #include <algorithm>
 #include <cstddef>

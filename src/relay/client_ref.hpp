@@ -1,5 +1,7 @@
 #pragma once
 
+// The handle of a relay's client.
+
 #include <compare>
 #include <cstdint>
 

@@ -1,14 +1,15 @@
 #pragma once
 
-// Which of the known relays a node stays connected to: its home relay, through which others reach it, and a spare one,
-// which takes over without a delay.
+// Chooses the relays to which a node stays connected: its *home* relay, through which others reach it, and a spare one
+// that can take over at once.
 //
 // Rules
-//  1. Only a relay that answers can be home. Among these the fastest is.
-//  2. The present home stays unless another one needs less than two thirds of its time: each change of home has to
-//     reach all who know this node.
-//  3. Relays that failed last are tried only if there are not enough others.
-//  4. With more candidates than are kept, one is tried after its latency was measured, or could not be.
+//  1. The home is the fastest relay that answers.
+//  2. It changes only for a relay with less than two thirds of its latency, because every change has to reach all
+//     peers.
+//  3. Relays whose last attempt failed are used only if there are not enough others.
+//  4. If there are more candidates than connections, a candidate is connected only after an attempt to measure its
+//     latency.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Which host has how many connections to a relay, so that one host cannot take all places. A host is an IPv4 address or
-// an IPv6 network (/64): whoever has one address there can have all.
+// Counts a relay's connections per host, so that one host cannot take all slots. A host is an IPv4 address or an IPv6
+// /64.
 
 #include <cstddef>
 #include <map>

@@ -12,7 +12,7 @@ namespace grapevine::relay {
 namespace {
 
 constexpr base::Duration kCheckMin = std::chrono::milliseconds(500);
-constexpr std::size_t kReasonMax = 200;  // Characters of a relay's words that are kept.
+constexpr std::size_t kReasonMax = 200;  // Characters of a relay's text that are kept.
 // Before the random bytes of the ping. No QUIC packet of ours begins so: the bit 0x40 is not set (RFC 9000).
 constexpr std::array<std::uint8_t, 8> kEchoMark{0x00, 'g', 'v', ' ', 'e', 'c', 'h', 'o'};
 

@@ -1,22 +1,20 @@
 #pragma once
 
-// The client's side of one connection to a relay (iroh's relay protocol, versions 2 and 3; docs/relay.md), from the
-// HTTP request to the end: it proves its key, sends and receives datagrams, and finds out whether the relay still
-// answers.
+// The sans-IO client of one connection to a relay, in versions 2 and 3 of iroh's relay protocol (docs/relay.md). It
+// sends the HTTP upgrade, proves its key, carries datagrams, and detects a dead relay.
 //
-// Rules (times are iroh's)
+// Rules (the times are iroh's)
 //  1. The relay has `handshake_timeout` to accept the client.
-//  2. A ping goes out at once and every `ping_interval`. The connection is over if the pong is missing when the relay
-//     was silent for `pong_timeout`, and in any case when the next ping is due: with a slow uplink, pings wait behind
-//     data.
-//  3. check() asks sooner, for a network that changed: three round trips, 500 ms to `pong_timeout`.
-//  4. At most `outgoing_max` bytes wait for the socket; datagrams beyond are dropped and counted. Whoever waits for an
-//     answer sends them again, and late datagrams are worth less than none.
-//  5. What a relay must not send ends the connection, with an error that says what it was.
-//  6. With each ping goes a datagram to ourselves. If it comes back from somebody else, or neither it nor any other
-//     datagram comes until the pong is due, the relay is of no use, though it answers, and the connection is over.
-//  7. A ping also goes out when the relay has been silent for kUnansweredFor, though kUnansweredSends datagrams were
-//     sent meanwhile. So a relay that is in use is missed after seconds, and an idle one costs no more.
+//  2. A ping is sent at once, and then every `ping_interval`. The connection ends if the pong is missing and the relay
+//     was silent for `pong_timeout`, or when the next ping is due. On a slow uplink, pings wait behind data.
+//  3. check() pings at once, after a change of network. It waits three round trips, between 500 ms and `pong_timeout`.
+//  4. At most `outgoing_max` bytes wait for the socket. Further datagrams are dropped and counted, because QUIC
+//     retransmits, and late datagrams do harm.
+//  5. A protocol violation ends the connection with an error that names it.
+//  6. Each ping is accompanied by a datagram to ourselves. The connection ends if that comes back with another source,
+//     or if no datagram at all arrives before the pong is due. Such a relay answers but does not forward.
+//  7. A ping is also sent if kUnansweredSends datagrams were sent and the relay was silent for kUnansweredFor. So a
+//     failure is detected within seconds under load, at no cost when idle.
 
 #include <array>
 #include <cstddef>

@@ -1,32 +1,31 @@
 #pragma once
 
-// A relay: forwards datagrams between clients, each of which has proven its key (iroh's relay protocol, versions 2 and
-// 3; docs/relay.md). It handles everything behind TCP and TLS, from the HTTP request on. The owner moves the bytes:
+// A sans-IO relay server, in versions 2 and 3 of iroh's relay protocol (docs/relay.md). It forwards datagrams between
+// clients that have proven their keys, and handles everything above TCP and TLS. The owner moves the bytes:
 //
-//   put(client, what its socket gave) -> write to those of fresh() with much, or that lacks_room() -> settle()
-//   write to all of take_waiting(): gather(), then sent() -> disconnect() those of take_ended()
+//   put(client, bytes read) -> write to the clients in fresh() that have much queued or lacks_room() -> settle()
+//   for all of take_waiting(): gather(), write, sent() -> disconnect() all of take_ended()
 //
 // Rules
-//  1. The relay writes the source of each datagram itself. Datagrams to a key without a connection are dropped and
+//  1. The relay sets the source of each datagram itself. Datagrams for a key without a connection are dropped and
 //     counted.
-//  2. A key that connects again gets its datagrams there; the former connection is told, and gets them back when the
-//     newer one ends. At most `same_key_max` connections have one key: the oldest makes room.
-//  3. What waits for a client is limited by `queue_bytes_max`, and by half of what the others leave of
-//     `queued_bytes_max` (dynamic thresholds: Choudhury and Hahne, 1998). So a few that do not read cannot take the
-//     memory of the others. Datagrams without room are dropped and counted.
-//     lacks_room() says for whom, so that the owner tries its socket first: who reads needs no room.
-//     The rest of a frame of which a part was sent always has room. If all memory is taken then, those who take nothing
-//     for 2 to 4 s are gone.
-//  4. Who did not prove a key yet has `greeting_timeout`, kHttpHeadMax bytes, and no frame longer than kGreetingMax.
-//     With `greeting_max` of them, the oldest makes room.
-//  5. A client that was silent for `silent_for` is pinged, and is gone if it stays silent for `pong_timeout`. While
-//     something waits for it, what it says counts only if it took some of that since it last counted.
-//  6. A client whose bytes pass its rate, or the rate of all, is not read until it is below again; is_paused() says so,
-//     and take_resumed() when that ends. Each takes its turn with what one read gives.
-//  7. Who began a message has `message_timeout` to end it. Half messages together have half of `queued_bytes_max`;
-//     beyond, the oldest one's client makes room. They count against the limit of all queues.
-//  8. When a client is gone, those it sent datagrams to are told, at most kRecipientsMax of them.
-//  9. With `clients_max` connections, the host with the most makes room for others (HostShares).
+//  2. A key's newest connection gets its datagrams. The previous one is notified, and takes over again when the newer
+//     one ends. Beyond `same_key_max` connections with one key, the oldest is closed.
+//  3. A client's queue is limited to `queue_bytes_max`, and to half of what the others leave of `queued_bytes_max`
+//     (dynamic thresholds: Choudhury and Hahne, 1998). So a few stalled clients cannot take all memory. Datagrams
+//     without room are dropped and counted; lacks_room() lets the owner try that client's socket first. The rest of a
+//     partly written frame is always queued. If memory is then exhausted, clients that read nothing for 2 to 4 s are
+//     closed.
+//  4. An unauthenticated client gets `greeting_timeout`, kHttpHeadMax bytes of headers, and frames up to kGreetingMax.
+//     Beyond `greeting_max` such clients, the oldest is closed.
+//  5. A client that was silent for `silent_for` is pinged, and closed after `pong_timeout` more. While it has a queue,
+//     its input counts as a sign of life only if it also reads.
+//  6. A client that exceeds its own rate or the total rate is paused; see is_paused() and take_resumed(). Clients take
+//     turns, one read each.
+//  7. A partial message must be completed within `message_timeout`. Partial messages count against `queued_bytes_max`,
+//     and may take half of it. Beyond that, the client with the oldest one is closed.
+//  8. When a client disconnects, up to kRecipientsMax recipients of its datagrams are notified.
+//  9. At `clients_max`, a connection of the host with the most is closed (HostShares).
 
 #include <array>
 #include <cstddef>

@@ -1,6 +1,6 @@
 #pragma once
 
-// A relay and its clients in memory: pump() carries bytes until nothing moves any more.
+// A relay and its clients, connected in memory. pump() moves bytes until nothing more happens.
 
 #include <algorithm>
 #include <array>

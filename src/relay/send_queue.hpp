@@ -1,8 +1,7 @@
 #pragma once
 
-// What waits for one client of a relay: whole WebSocket frames. New frames are views of the memory into which their
-// sender's socket was read, so most of them reach the receiver's socket without a copy. keep() copies the rest before
-// that memory is used again.
+// The WebSocket frames that wait for one client of a relay. A new frame is a view into the sender's read buffer, so
+// most frames are forwarded without a copy. keep() copies the rest before that buffer is reused.
 
 #include <cstddef>
 #include <cstdint>

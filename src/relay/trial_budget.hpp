@@ -1,15 +1,13 @@
 #pragma once
 
-// Which relays a node may try that it knows from other nodes only. Any member may name any host and port, and so have
-// others connect there.
+// Limits the connections to relays that only other nodes have named. Without it, any member could make the whole mesh
+// connect to any host and port.
 //
-//  1. At a time, at most urls_of_host URLs of one host are tried, each with the pauses that a relay gets anyway
-//     (RelayBackoff). A host is a name, an IPv4 address or an IPv6 network (/64). A further URL has to wait until
-//     one was known for kept_for.
-//  2. New URLs of all hosts together have a budget, since one name server can have thousands of names for a third
-//     party.
-//  3. A relay that works is known for works_for, so that others cannot take its place.
-//  4. With the budget, no more than urls_max can be known. Beyond, new ones are refused.
+//  1. At most urls_of_host URLs of one host are tried at a time, each with the usual RelayBackoff. A host is a name, an
+//     IPv4 address or an IPv6 /64. A further URL waits until one of them was known for kept_for.
+//  2. New URLs also have a shared budget, because an attacker can point thousands of names at one victim.
+//  3. A relay that works keeps its slot for works_for.
+//  4. The budget keeps the table within urls_max. Beyond that, new URLs are refused.
 
 #include <cstddef>
 #include <map>

@@ -1,10 +1,10 @@
 #pragma once
 
-// WebSocket framing (RFC 6455, section 5), for binary messages only: a text message is an error.
+// WebSocket framing (RFC 6455, section 5) for binary messages. A text message is an error.
 //
-// The reader takes what a socket gave, and hands out messages that lie in the same memory. It copies only frames that
-// came in pieces, so a connection without half a frame holds no buffer. A message that a client sent has room in front
-// for the head of a frame without a mask, so a relay can send it on from where it lies.
+// The reader returns views into the buffer that it is given. It copies only frames that arrive in pieces, so most
+// connections hold no buffer. A client's message has room before it for an unmasked frame header, so a relay can
+// forward it in place.
 
 #include <array>
 #include <cstddef>

@@ -173,7 +173,7 @@ TEST_F(Delivery, AMessageToANodeThatDiesIsInDoubtAndNotRepeated) {
     EXPECT_EQ(end->attempts, 1U);
 }
 
-// No packet says that the life is gone: it was killed, and the next one has another port.
+// No packet says that the incarnation is gone: it was killed, and the next one has another port.
 TEST_F(Delivery, ALifeThatFollowsElsewhereEndsTheSessionOfTheFormer) {
     const std::string name = cluster_.stack(1).node().own_name();
     const auto message = submit(name, "x");

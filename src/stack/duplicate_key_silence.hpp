@@ -1,13 +1,13 @@
 #pragma once
 
-// What a node does about another one that has its key (directory/duplicate_key.hpp), so that nobody else is disturbed.
+// What a node does when another one has its key (directory/duplicate_key.hpp).
 //
-// Two nodes with one key are one peer to everybody: each new connection supersedes the other's, and each word of the
-// one refutes the other. So the one that yields falls silent: it closes its connections, and then neither sends nor
-// hears anything, as behind a cut cable, for kSilenceFirst and each time twice as long up to kSilenceMax. In between it
-// tries whether it is alone with its key again. The other one stays in the mesh, and hears at each try that the copy
-// still runs: thus both can tell it, until kForgottenAfter. The one that tries need not tell it for so long: it is
-// alone if it hears nothing of the other for kAloneAfter.
+// To others, two nodes with one key are a single peer whose connections and digests keep replacing each other. So the
+// node that yields goes silent: it closes its connections, and neither sends nor receives. The silence doubles from
+// kSilenceFirst to kSilenceMax, and between silences it tests whether the other is gone. It concludes so after
+// kAloneAfter without a sign of it.
+//
+// The other node stays in the mesh. It sees each test, and reports the duplicate until kForgottenAfter.
 
 #include <algorithm>
 #include <cstdint>

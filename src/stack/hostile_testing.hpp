@@ -1,6 +1,6 @@
 #pragma once
 
-// One node, and a peer that speaks QUIC correctly and everything above it wrongly.
+// A test fixture: one node, and a peer that speaks correct QUIC but breaks the protocols above it.
 
 #include <gtest/gtest.h>
 

@@ -16,7 +16,7 @@ namespace {
 
 using namespace base;
 using telemetry::Kind;
-using telemetry::Life;
+using telemetry::LedgerEntry;
 
 std::vector<LimitExceeded> broken(const TestCluster::Member& member) {
     std::vector<LimitExceeded> all;
@@ -40,12 +40,12 @@ std::string text(const std::vector<LimitExceeded>& invariants) {
 }
 
 // Things that somebody forgot to end.
-std::vector<Life> leak(TestCluster& cluster, std::size_t index, Kind kind, int count) {
+std::vector<LedgerEntry> leak(TestCluster& cluster, std::size_t index, Kind kind, int count) {
     cluster.member(index).ledger->set_now(cluster.now());
-    std::vector<Life> lives;
+    std::vector<LedgerEntry> entries;
     for (int i = 0; i < count; ++i)
-        lives.emplace_back(*cluster.member(index).ledger, kind);
-    return lives;
+        entries.emplace_back(*cluster.member(index).ledger, kind);
+    return entries;
 }
 
 void make_mesh(TestCluster& cluster, std::size_t count) {
@@ -141,7 +141,7 @@ public:
         cluster_.loss = 0.02;
     }
 
-    // One node dies without a word or restarts at once, and comes back.
+    // One node dies silently or restarts at once, and comes back.
     void round() {
         const std::size_t victim = 1 + rng_.index(kNodes - 1);
         if (rng_.chance(0.5)) {

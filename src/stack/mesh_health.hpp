@@ -1,26 +1,23 @@
 #pragma once
 
-// Says of a node when it is not in its mesh, or not as it was told to be: the issues no_neighbor, mesh_*, seed_*,
-// no_relay, duplicate_key and strangers of a health board, from what its stack shows. Drives nothing and needs no
-// timer: it is asked in turns that the node has anyway.
+// Raises the health issues about a node's membership: no_neighbor, mesh_*, seed_*, no_relay, duplicate_key and
+// strangers. It only reads the stack, and has no timer; it is called in turns that happen anyway.
 //
-// Rules, with their reasons:
-//  1. Starting takes a moment: a node with seeds and no neighbour is `joining` for kAloneGrace, and only then an issue.
-//     So is one that has lost its last neighbour.
-//  2. While a node has no neighbour, that is the one issue, and its words tell of every seed: five seeds behind one
-//     dead switch are not six troubles.
-//  3. With neighbours, a seed that is missed for kSeedGrace is an issue of its own: the node does its work, but the
-//     next start may fail. A seed that restarts is back before.
-//  4. A node that has no seeds and misses nobody is the first of its mesh, or the last, and fine. One that was
-//     restarted misses those whom it knew before (paths/remembered.hpp).
-//  5. Members that were dialled in vain are an issue if a relay would help: where both are behind NATs, and the mesh
-//     knows none. Each node for itself is well, and would never say so.
-//  6. A few connections that prove nothing are normal. kTurnedAwayMin of them within kCrowdWindow are an issue, until
-//     such a window has passed with fewer.
-//  7. A neighbour is no mesh: if no chain of neighbours leads to most members, this node is probably on the small side
-//     of a partition. That is an issue until they are back, or have left the directory.
-//  8. A gateway that has reached no other mesh for kAloneGrace, although it has seeds for that, says what is wrong
-//     with them.
+// Rules
+//  1. A node with seeds and without a neighbour is `joining` for kAloneGrace, and only then has an issue. The same
+//     holds after it has lost its last neighbour.
+//  2. Without neighbours there is a single issue, whose text covers all seeds.
+//  3. With neighbours, a seed that is missing for kSeedGrace is a separate issue, because the next start may fail. A
+//     restart of the seed takes less time.
+//  4. A node without seeds that misses nobody is healthy alone. A restarted node misses the peers that it saved
+//     (paths/remembered.hpp).
+//  5. Failed dials to members are an issue if a relay would help: both are behind NATs, and the mesh has none. No other
+//     check would find that.
+//  6. A few unproven connections are normal. kTurnedAwayMin within kCrowdWindow are an issue, until a window passes
+//     with fewer.
+//  7. If most members cannot be reached through the overlay, this node is probably on the small side of a partition.
+//     That is an issue until they return or are removed.
+//  8. A gateway with fabric seeds that has reached no other mesh for kAloneGrace reports what is wrong with them.
 
 #include <cstdint>
 #include <optional>

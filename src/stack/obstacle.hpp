@@ -1,7 +1,7 @@
 #pragma once
 
-// Why this node does not reach a peer, or only through a relay, and what would help: for `grapevine why`, for whoever
-// sent a message in vain, and for the node's health.
+// Explains why a peer is unreachable or only relayed, and what would help. It is used by `grapevine why`, in the
+// outcomes of failed messages, and in health issues.
 
 #include <cstdint>
 #include <string>

@@ -1,19 +1,15 @@
 #pragma once
 
-// What has happened between this node and each other one: kept for whoever asks why (`grapevine why`). Nothing depends
-// on it.
+// A bounded log of the events concerning each peer, for `grapevine why`. No protocol depends on it.
 //
 // Rules
-//  1. A history has a subject: a peer by its id, or a name to which something was sent in vain and that stood for
-//     nobody.
-//  2. The same again, directly after itself, is one entry with a number and two times: a retry every two seconds does
-//     not push out what it began with.
-//  3. Bounds: subjects_max of each kind, beyond which the one whose last entry is the oldest goes; events_max entries
-//     of one history, beyond which the oldest goes of the kind with the most, so that a hundred attempts do not push
-//     out why the first one was refused; addresses_max of one peer. All are counted. That somebody has joined
-//     begins a history only while there are few, and pushes nobody out: a mass join would leave nothing else.
-//  4. A dial is one entry, when it has ended. It tries all addresses at once (quic/dial.hpp): of one that succeeded it
-//     is known which answered, of one that failed that none did.
+//  1. The subject of a history is a peer's id, or a name that could not be resolved.
+//  2. Consecutive equal events share one entry with a count and two times, so retries do not displace their cause.
+//  3. Beyond subjects_max of a kind, the least recently updated history is dropped. Beyond events_max in a history, the
+//     oldest event of the most frequent kind is dropped. A peer has up to addresses_max addresses. Each bound has a
+//     counter. A join starts a history only while there are few, so a mass join displaces nothing.
+//  4. A dial is one entry, made when it ends. It tries all addresses at once (quic/dial.hpp), so the entry names the
+//     one that answered, if any.
 
 #include <cstddef>
 #include <cstdint>
@@ -66,7 +62,7 @@ struct HistoryEvent {
     base::TimePoint first, last;
     std::uint32_t times = 1;
     HistoryKind kind = HistoryKind::joined;
-    std::string text;                   // In words, without its subject.
+    std::string text;                   // As text, without its subject.
     std::vector<base::EndpointId> who;  // Others in it.
 };
 

@@ -1,14 +1,14 @@
 #pragma once
 
-// Says when users do not get what they ask of a node that is in its mesh: the issues delivery_failing and not_reachable
-// of a health board. MeshHealth asks it.
+// Raises the health issues delivery_failing and not_reachable, for a node that is in its mesh but does not serve its
+// users. MeshHealth calls it.
 //
-// Rules, with their reasons:
-//  1. Each failing name (failing_names.hpp) is an issue, at most kNamesTold of them, so that others have room. Its text
-//     has the likely cause. Finding that looks through the directory, so it is done only after another failure.
-//  2. A node is not reachable only if there is evidence for that, for kUnreachableGrace. Either it serves a relay that
-//     nobody uses while members have none. Or it is the gateway to other meshes, is behind a NAT, and has neither a
-//     relay nor a public address to announce.
+// Rules
+//  1. Each failing name (failing_names.hpp) is an issue, up to kNamesTold. Its text gives the likely cause. Finding
+//     that scans the directory, so it is repeated only after another failure.
+//  2. A node is reported as not reachable only on evidence that lasts for kUnreachableGrace. Either it serves a relay
+//     that nobody uses while members have none. Or it is a gateway behind a NAT, with neither a relay nor a public
+//     address.
 
 #include <cstdint>
 #include <map>

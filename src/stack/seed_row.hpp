@@ -1,6 +1,6 @@
 #pragma once
 
-// How a node stands with one of the seeds through which it enters its mesh.
+// The status of one of a node's seeds, for display.
 
 #include <cstdint>
 #include <optional>

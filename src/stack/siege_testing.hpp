@@ -1,6 +1,6 @@
 #pragma once
 
-// One node of a closed mesh and peers that speak QUIC correctly and, above it, whatever a test wants.
+// A test fixture: one node of a closed mesh, and peers that speak correct QUIC and send whatever the test wants.
 
 #include <memory>
 #include <string>

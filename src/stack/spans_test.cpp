@@ -84,7 +84,7 @@ TEST_F(Spans, AJoinIsOneTraceFromTheDialToEverybodysDirectory) {
             if (told.span.parent == joined[0].span.id) children.insert(told.name());
         EXPECT_EQ(children.count("mesh.peer.connected"), 1U) << "the dial of the seed";
         EXPECT_EQ(children.count("mesh.gossip.neighbor_up"), 1U);
-        // Whoever else learned of the newcomer by its own words, learned it in this trace.
+        // Whoever else learned of the newcomer by its own reports, learned it in this trace.
         const auto discovered = named(all, "mesh.peer.discovered");
         EXPECT_TRUE(std::any_of(discovered.begin(), discovered.end(), [&](const Told& told) {
             return told.node != node && told.span.trace == joined[0].span.trace &&

@@ -55,9 +55,9 @@ public:
     // sent to nobody who is known). See paths/relay_addrs.hpp.
     base::SocketAddr relayed_addr(const wire::RelayUrl& relay, const base::EndpointId& peer);
     [[nodiscard]] const paths::RelayedPeer* relayed_peer(const base::SocketAddr& addr) const;
-    // UDP ports that are to be open now beside those at which this node listens (paths/port_guessing.hpp). What names
-    // one as its local port leaves from there. What comes in at another one is to be dropped. One that cannot be opened
-    // is no error.
+    // UDP ports that are to be open now beside those at which this node listens (paths/birthday_traversal.hpp). What
+    // names one as its local port leaves from there. What comes in at another one is to be dropped. One that cannot be
+    // opened is no error.
     [[nodiscard]] const std::set<std::uint16_t>& side_ports() const;
     // What AddressLookup wants done with a peer that was found (paths/address_lookup.hpp). end_attempt tells whether
     // the peer answered; if not, nothing more is sent to it.

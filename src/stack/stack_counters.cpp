@@ -107,7 +107,7 @@ std::vector<NamedCounter> counters_of(const paths::PeerPathsCounters& c) {
     };
 }
 
-std::vector<NamedCounter> counters_of(const paths::PortGuessingCounters& c) {
+std::vector<NamedCounter> counters_of(const paths::BirthdayTraversalCounters& c) {
     return {
         {"guessing.begun", c.begun},
         {"guessing.hit", c.hit},

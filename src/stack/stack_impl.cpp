@@ -86,7 +86,7 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
       connection_spans_(config.recorder, node_, endpoint_),
       mesh_spans_(config.recorder, node_, endpoint_, connection_spans_),
       peer_paths_(paths::PeerPathsConfig{}, rng),
-      guessing_(paths::PortGuessingConfig{}, rng),
+      guessing_(paths::BirthdayTraversalConfig{}, rng),
       links_(
           endpoint_, ledger, [this](const base::EndpointId& peer) { return paths_to(peer); },
           [this](const base::EndpointId& peer) { return node_.is_neighbor(peer); }),

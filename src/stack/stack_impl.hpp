@@ -1,7 +1,7 @@
 #pragma once
 
-// The inside of Stack. Each part of the transport puts what it wants into one queue,
-// which is carried out first in, first out. Nothing calls back into what called it.
+// The internals of Stack. All parts of the transport put their effects into one FIFO queue, so nothing calls back into
+// its caller.
 
 #include <deque>
 #include <map>
@@ -12,8 +12,8 @@
 
 #include "base/effect_queue.hpp"
 #include "node/node.hpp"
+#include "paths/birthday_traversal.hpp"
 #include "paths/peer_paths.hpp"
-#include "paths/port_guessing.hpp"
 #include "quic/endpoint.hpp"
 #include "stack/duplicate_key_silence.hpp"
 #include "stack/peer_history.hpp"
@@ -28,7 +28,7 @@
 
 namespace grapevine::stack {
 
-inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // For the last words to be acknowledged.
+inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // For the goodbye to be acknowledged.
 inline constexpr base::Duration kLeaveMax = std::chrono::milliseconds(1000);
 // For deliveries in hand, before the goodbye; and for all together.
 inline constexpr base::Duration kLeaveHandlersMax = std::chrono::milliseconds(1000);
@@ -134,7 +134,7 @@ public:
         std::optional<base::TimePoint> asked_at;
     };
     Discovery discovery_;
-    paths::PortGuessing guessing_;
+    paths::BirthdayTraversal guessing_;
     std::vector<paths::SendProbe> probes_;  // Until the next flush.
     std::uint64_t probes_dropped_ = 0;      // Beyond what may wait.
     struct Dial {
@@ -150,7 +150,7 @@ public:
     std::unique_ptr<Services> services_;
     std::vector<std::unique_ptr<transport::StreamService>> added_;
     PeerHistory peer_history_;
-    std::map<quic::ConnectionRef, telemetry::Life> app_;
+    std::map<quic::ConnectionRef, telemetry::LedgerEntry> app_;
     std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
     std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
     std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.

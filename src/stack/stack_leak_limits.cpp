@@ -58,7 +58,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
     const base::Duration handshake = config_.quic.handshake_timeout + kLate;
     std::uint64_t streams = links_.streams() + exchanges + (streams_ ? streams_->size() : 0);
     streams += kStreamsEnding * alive(ledger_, Kind::connection);
-    for (const auto& [ref, life] : app_)
+    for (const auto& [ref, ledger_entry] : app_)
         if (const auto stats = endpoint_.stats(ref)) streams += stats->streams_open;
     // An exchange is over here, and its peer has not read the answer.
     for (const quic::ConnectionRef ref : endpoint_.connections())

@@ -127,7 +127,7 @@ void Stack::Impl::on_path_changed(const paths::PathChanged& changed) {
     guessing_.review([this](const auto& peer, auto port) { return peer_paths_.uses_port(peer, port); }, now_);
 }
 
-// Guessing ports (paths/port_guessing.hpp).
+// Birthday-paradox traversal (paths/birthday_traversal.hpp).
 
 void Stack::Impl::carry_out(paths::GuessEffects& effects) {
     for (auto& effect : effects)

@@ -58,7 +58,7 @@ void Stack::Impl::refuse_protocol(const quic::Connected& event) {
 }
 
 void Stack::Impl::close_unadmitted(const std::optional<base::EndpointId>& peer) {
-    for (const auto& [connection, life] : app_) {
+    for (const auto& [connection, ledger_entry] : app_) {
         const auto stats = endpoint_.stats(connection);
         if (stats && stats->origin == quic::Origin::incoming && (!peer || *peer == stats->peer) &&
             !services_->admission.admits_to_protocol(stats->peer, stats->alpn))

@@ -38,10 +38,13 @@ void add_once(std::vector<base::EndpointId>& ids, const base::EndpointId& id) {
     if (std::find(ids.begin(), ids.end(), id) == ids.end()) ids.push_back(id);
 }
 
-// It is still being dialled, or was in vain.
+// The address has not answered lately. A dial that has only just begun does not hide the failure of the one before.
 bool is_unanswered(const TriedAddress& tried, base::TimePoint now) {
-    if (tried.fate == AddressFate::trying) return now - tried.at >= kAnswerMax;
-    return tried.fate == AddressFate::no_answer || tried.fate == AddressFate::nobody_listens;
+    if (tried.fate == AddressFate::trying && now - tried.at >= kAnswerMax) return true;
+    const bool has_just_begun = tried.fate == AddressFate::trying;
+    if (has_just_begun && now - tried.settled_at > kTriedLately) return false;
+    const AddressFate fate = has_just_begun ? tried.settled : tried.fate;
+    return fate == AddressFate::no_answer || fate == AddressFate::nobody_listens;
 }
 
 std::vector<std::string> unanswered(const Why& why, const paths::RelayAddrs& relays, base::TimePoint now) {

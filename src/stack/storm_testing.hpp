@@ -1,7 +1,7 @@
 #pragma once
 
-// Deliveries between two meshes of whole stacks, on a network that loses, doubles and reorders, is cut in two for a
-// while, and whose nodes crash. The judge knows everything that any handler saw.
+// Tests deliveries between two meshes of whole stacks, under loss, duplication, reordering, a partition and crashes.
+// The oracle sees every call of a handler.
 
 #include <cstdint>
 #include <map>

@@ -1,7 +1,6 @@
 #pragma once
 
-// Recorders for the members of a TestCluster, on its virtual time and with clocks that may be wrong; and what they
-// recorded, in one place.
+// Gives the members of a TestCluster recorders with virtual, optionally skewed clocks, and collects their spans.
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// What a stack can tell of one subject: where it stands, how it is connected, which addresses were tried, and its
-// history (peer_history.hpp).
+// The answer to `grapevine why`: a peer's status, its connections, the addresses that were tried, and its history
+// (peer_history.hpp).
 
 #include <optional>
 #include <string>
@@ -12,8 +12,8 @@
 #include "base/time.hpp"
 #include "fabric/fabric_types.hpp"
 #include "paths/address_book.hpp"
+#include "paths/birthday_traversal.hpp"
 #include "paths/peer_paths.hpp"
-#include "paths/port_guessing.hpp"
 #include "stack/obstacle.hpp"
 #include "stack/peer_history.hpp"
 #include "stack/stack_types.hpp"

@@ -1,16 +1,16 @@
 #pragma once
 
-// What a node knows of its peers' clocks: for each, the peer's clock minus ours, and how wrong that can be.
+// Estimates the offset of each peer's clock from ours, with an error bound.
 //
-// Two kinds of evidence, as in NTP (RFC 5905, section 8, "on-wire protocol"):
-//  - a round trip t1 (we sent), t2 (peer received), t3 (peer sent), t4 (we received) gives offset
-//    ((t2 - t1) + (t3 - t4)) / 2, off by at most half of the delay (t4 - t1) - (t3 - t2);
-//  - a message with the time at which it was sent gives a lower bound, sent - received, because it cannot have arrived
-//    before it left; with the transport's round-trip time as a hint, sent + rtt / 2 - received, off by rtt / 2 as far
-//    as the path is symmetric.
-// The estimate kept is the one with the smallest error, where an old one's error grows by kDriftPpm (RFC 5905's PHI is
-// 15 ppm; ours allows for virtual machines). Absurd values (a delay below zero, times before 2000) are ignored and
-// counted: a peer's clock is a peer's claim. A round trip that contradicts the estimate replaces it: a clock was set.
+// There are two kinds of samples, as in NTP (RFC 5905, section 8):
+// - A round trip with the times t1 (we sent), t2 (peer received), t3 (peer sent) and t4 (we received) gives the offset
+//   ((t2 - t1) + (t3 - t4)) / 2. Its error is at most half of the delay, (t4 - t1) - (t3 - t2).
+// - A message with its send time gives the lower bound sent - received. With the transport's round-trip time, the
+//   estimate is sent + rtt / 2 - received, with an error of rtt / 2.
+//
+// The estimate with the smallest error is kept. Its error grows by kDriftPpm, which is more than the RFC's 15 ppm to
+// allow for virtual machines. A round trip that contradicts it replaces it, because a clock was set. Absurd samples,
+// such as a negative delay or a time before 2000, are ignored and counted.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,15 +1,14 @@
 #pragma once
 
-// What is wrong with a node right now, in words: the one source of `grapevine health`, `status`, `top`, the console and
-// the log, so that they all say the same.
+// The current health issues of a node. `grapevine health`, `status`, `top`, the console and the log all read this
+// board, so they agree.
 //
-// 1. An issue is a condition that lasts and that somebody should know of: no neighbour, a seed that does not answer, a
-//    loop that lags. Whoever can tell that it holds raises it, and clears it when it does not hold any more. A grace
-//    for what passes by itself, and for what comes and goes, is the business of whoever raises.
-// 2. An issue is named by its code (health_codes.hpp) and its subject (a seed's id, a path). Raising it again renews
-//    its words and keeps its age.
-// 3. It is news when it begins; again after 10 minutes, after an hour and then once a day while it holds; and when it
-//    has ended. What began and ended before anybody asked for news is none.
+//  1. An *issue* is a lasting condition that an operator should know of, such as a seed that does not answer. The code
+//     that detects it raises and clears it, and applies any grace period.
+//  2. An issue is identified by its code (health_codes.hpp) and its subject, such as a seed's id. Raising it again
+//     updates its text and keeps its age.
+//  3. It is reported when it begins, after 10 minutes, after an hour, then daily, and when it ends. One that begins and
+//     ends between two polls is not reported.
 //
 // Not thread-safe: a board belongs to its node's loop.
 

@@ -1,15 +1,14 @@
 #pragma once
 
-// Limits that reveal leaks: how many objects of each kind of the ledger may live, and for how long. The numbers come
-// from whoever owns the objects, as an Allowance for each kind, because only the owner knows what it has. The output of
-// commands calls the limit of a kind its "invariant".
+// Detects leaks, by limiting the number and the age of the objects of each kind in the ledger. The owner of the objects
+// provides an Allowance for each kind. Commands print such a limit as an "invariant".
 //
-// 1. A kind without an allowance is not judged.
-// 2. A breach is reported when it has been there for kGrace at every check: what drains lives on a little, and that is
-//    no leak. With checks at least every kLookAgain it is reported within kLookAgain + kGrace, less than a minute.
-// 3. LimitExceeded and LimitKept are reported in turn, once each, however long a breach lasts.
-// 4. Checks ride on wake-ups that the owner has anyway, at most one in kCheckEvery. next_deadline() asks for a wake-up
-//    of its own only to report a breach in time, or where something lives and nobody looked for kLookAgain.
+//  1. A kind without an allowance is not checked.
+//  2. A breach is reported once it has lasted for kGrace, so objects that are being torn down do not count. That takes
+//     at most kLookAgain + kGrace, less than a minute.
+//  3. LimitExceeded and LimitKept alternate, and each is reported once.
+//  4. Checks run on the owner's own wake-ups, at most once in kCheckEvery. next_deadline() asks for a wake-up only to
+//     report a breach, or if objects exist and there was no check for kLookAgain.
 
 #include <array>
 #include <cstddef>

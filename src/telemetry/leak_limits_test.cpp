@@ -29,11 +29,11 @@ protected:
         leak_limits_.check(census, allowances_, after(now), out);
         return out;
     }
-    std::vector<Life> make(Kind kind, int count) {
-        std::vector<Life> lives;
+    std::vector<LedgerEntry> make(Kind kind, int count) {
+        std::vector<LedgerEntry> entries;
         for (int i = 0; i < count; ++i)
-            lives.emplace_back(ledger_, kind);
-        return lives;
+            entries.emplace_back(ledger_, kind);
+        return entries;
     }
 
     Ledger ledger_;
@@ -43,7 +43,7 @@ protected:
 
 TEST_F(InvariantsTest, TooManyForTooLongIsToldOnce) {
     allowances_.set(Kind::stream, 2);
-    const auto lives = make(Kind::stream, 3);
+    const auto entries = make(Kind::stream, 3);
     EXPECT_TRUE(look(100s).empty());
     EXPECT_TRUE(look(110s).empty());
     EXPECT_TRUE(look(119s).empty()) << "still within the grace";
@@ -57,14 +57,14 @@ TEST_F(InvariantsTest, TooManyForTooLongIsToldOnce) {
 TEST_F(InvariantsTest, HealingIsToldOnceAndTheInvariantCanBreakAgain) {
     allowances_.set(Kind::stream, 0);
     {
-        const auto lives = make(Kind::stream, 1);
+        const auto entries = make(Kind::stream, 1);
         EXPECT_TRUE(look(0s).empty());
         EXPECT_EQ(look(30s).size(), 1U);
     }
     EXPECT_EQ(look(50s), (std::vector<LimitChange>{LimitKept{Kind::stream, 20s}}));
     EXPECT_TRUE(look(60s).empty());
     EXPECT_EQ(leak_limits_.broken(), 0U);
-    const auto lives = make(Kind::stream, 1);
+    const auto entries = make(Kind::stream, 1);
     EXPECT_TRUE(look(70s).empty());
     EXPECT_EQ(look(90s).size(), 1U);
     EXPECT_EQ(leak_limits_.broken_ever(), 2U);
@@ -73,12 +73,12 @@ TEST_F(InvariantsTest, HealingIsToldOnceAndTheInvariantCanBreakAgain) {
 TEST_F(InvariantsTest, WhatDrainsWithinTheGraceIsNoBreach) {
     allowances_.set(Kind::connection, 1);
     {
-        const auto lives = make(Kind::connection, 5);
+        const auto entries = make(Kind::connection, 5);
         EXPECT_TRUE(look(0s).empty());
         EXPECT_TRUE(look(15s).empty());
     }
     EXPECT_TRUE(look(25s).empty());
-    const auto lives = make(Kind::connection, 5);
+    const auto entries = make(Kind::connection, 5);
     EXPECT_TRUE(look(30s).empty()) << "a new breach has a grace of its own";
     EXPECT_TRUE(look(45s).empty());
     EXPECT_EQ(look(50s).size(), 1U);
@@ -99,7 +99,7 @@ TEST_F(InvariantsTest, OneThatLivesTooLongIsABreachAmongMany) {
 }
 
 TEST_F(InvariantsTest, WithoutAnAllowanceNothingIsJudged) {
-    const auto lives = make(Kind::thread, 1000);
+    const auto entries = make(Kind::thread, 1000);
     EXPECT_TRUE(look(0s).empty());
     EXPECT_TRUE(look(1h).empty());
     EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt);
@@ -113,7 +113,7 @@ TEST_F(InvariantsTest, ChecksAreRareAndWakeOnlyWhatHasSomethingToJudge) {
     EXPECT_FALSE(leak_limits_.due(after(104s)));
     EXPECT_TRUE(leak_limits_.due(after(105s)));
     EXPECT_EQ(leak_limits_.next_deadline(), std::nullopt) << "nothing lives";
-    const auto lives = make(Kind::stream, 1);
+    const auto entries = make(Kind::stream, 1);
     look(105s);
     EXPECT_EQ(leak_limits_.next_deadline(), after(130s)) << "nobody else may wake us before";
     look(130s);
@@ -129,12 +129,12 @@ TEST_F(InvariantsTest, ABreachIsToldWithinAMinuteOnOurDeadlinesAlone) {
         Ledger ledger;
         Allowances allowances;
         allowances.set(Kind::stream, 1);
-        std::vector<Life> lives;
-        lives.emplace_back(ledger, Kind::stream);
+        std::vector<LedgerEntry> entries;
+        entries.emplace_back(ledger, Kind::stream);
         std::optional<TimePoint> told;
         TimePoint now = after(0s);
         while (!told && now < after(200s)) {
-            if (now >= after(begins) && lives.size() == 1) lives.emplace_back(ledger, Kind::stream);
+            if (now >= after(begins) && entries.size() == 1) entries.emplace_back(ledger, Kind::stream);
             Census census;
             add(census, ledger);
             std::vector<LimitChange> out;

@@ -59,11 +59,11 @@ std::string_view invariant(Kind kind) {
     return kKindTexts[static_cast<std::size_t>(kind)].invariant;
 }
 
-Life::Life(Ledger& ledger, Kind kind) : ledger_(&ledger), born_(ledger.now()), kind_(kind) {
+LedgerEntry::LedgerEntry(Ledger& ledger, Kind kind) : ledger_(&ledger), born_(ledger.now()), kind_(kind) {
     ledger.enter(*this);
 }
 
-void Life::take(Life& other) noexcept {
+void LedgerEntry::take(LedgerEntry& other) noexcept {
     ledger_ = std::exchange(other.ledger_, nullptr);
     kind_ = other.kind_;
     born_ = other.born_;
@@ -72,7 +72,7 @@ void Life::take(Life& other) noexcept {
     if (ledger_ != nullptr) ledger_->relink(*this);
 }
 
-void Life::end() noexcept {
+void LedgerEntry::end() noexcept {
     if (ledger_ != nullptr) std::exchange(ledger_, nullptr)->leave(*this);
 }
 
@@ -81,27 +81,27 @@ Ledger::~Ledger() {
         GRAPEVINE_ASSERT(book.oldest == nullptr, "a ledger outlives what it counts");
 }
 
-void Ledger::enter(Life& life) {
-    Book& book = at(life.kind_);
-    life.older_ = book.newest;
-    (book.newest == nullptr ? book.oldest : book.newest->newer_) = &life;
-    book.newest = &life;
+void Ledger::enter(LedgerEntry& ledger_entry) {
+    Book& book = at(ledger_entry.kind_);
+    ledger_entry.older_ = book.newest;
+    (book.newest == nullptr ? book.oldest : book.newest->newer_) = &ledger_entry;
+    book.newest = &ledger_entry;
     ++book.tally.born;
     if (book.tally.alive() > book.tally.peak) book.tally.peak = book.tally.alive();
 }
 
-void Ledger::leave(Life& life) noexcept {
-    Book& book = at(life.kind_);
-    (life.older_ == nullptr ? book.oldest : life.older_->newer_) = life.newer_;
-    (life.newer_ == nullptr ? book.newest : life.newer_->older_) = life.older_;
-    life.older_ = life.newer_ = nullptr;
+void Ledger::leave(LedgerEntry& ledger_entry) noexcept {
+    Book& book = at(ledger_entry.kind_);
+    (ledger_entry.older_ == nullptr ? book.oldest : ledger_entry.older_->newer_) = ledger_entry.newer_;
+    (ledger_entry.newer_ == nullptr ? book.newest : ledger_entry.newer_->older_) = ledger_entry.older_;
+    ledger_entry.older_ = ledger_entry.newer_ = nullptr;
     ++book.tally.ended;
 }
 
-void Ledger::relink(Life& life) noexcept {
-    Book& book = at(life.kind_);
-    (life.older_ == nullptr ? book.oldest : life.older_->newer_) = &life;
-    (life.newer_ == nullptr ? book.newest : life.newer_->older_) = &life;
+void Ledger::relink(LedgerEntry& ledger_entry) noexcept {
+    Book& book = at(ledger_entry.kind_);
+    (ledger_entry.older_ == nullptr ? book.oldest : ledger_entry.older_->newer_) = &ledger_entry;
+    (ledger_entry.newer_ == nullptr ? book.newest : ledger_entry.newer_->older_) = &ledger_entry;
 }
 
 void add(Census& census, const Ledger& ledger) {

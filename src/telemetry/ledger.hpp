@@ -1,14 +1,14 @@
 #pragma once
 
-// The ledger of everything that lives: each long-lived thing is counted at birth and at end, by kind, and the ledger
-// knows how old the oldest one is. leak_limits.hpp states what may live.
+// The *ledger* counts a node's long-lived objects by kind, and knows the age of the oldest. leak_limits.hpp uses it to
+// detect leaks.
 //
-// 1. Born minus ended equals alive, by construction: only a Life, a member of the thing itself, is ever counted.
-// 2. The lives of a kind form a list in the order of their births: birth, end and the oldest cost O(1), and a life
-//    takes no memory but its own.
-// 3. The ledger reads no clock: its owner says what time it is (set_now) before births and queries.
+//  1. An object is counted by a LedgerEntry that it holds as a member, so created minus destroyed always equals alive.
+//  2. The entries of a kind form an intrusive list in the order of creation. So all operations take O(1), and allocate
+//     nothing.
+//  3. The ledger reads no clock. Its owner calls set_now before creating objects and before queries.
 //
-// One ledger per node; not thread-safe, it belongs to the node's loop. It outlives its lives and is never moved.
+// There is one ledger per node. It is not thread-safe, must outlive its entries, and cannot be moved.
 
 #include <array>
 #include <cstddef>
@@ -73,33 +73,33 @@ struct Tally {
 
 class Ledger;
 
-// A member of the thing that is counted: born when constructed, ended when destroyed. A moved life keeps its age.
-class Life {
+// Counts the object of which it is a member, from construction to destruction. A moved entry keeps its age.
+class LedgerEntry {
 public:
-    Life() = default;
-    Life(Ledger& ledger, Kind kind);
-    Life(Life&& other) noexcept { take(other); }
-    Life& operator=(Life&& other) noexcept {
+    LedgerEntry() = default;
+    LedgerEntry(Ledger& ledger, Kind kind);
+    LedgerEntry(LedgerEntry&& other) noexcept { take(other); }
+    LedgerEntry& operator=(LedgerEntry&& other) noexcept {
         if (this != &other) {
             end();
             take(other);
         }
         return *this;
     }
-    Life(const Life&) = delete;
-    Life& operator=(const Life&) = delete;
-    ~Life() { end(); }
+    LedgerEntry(const LedgerEntry&) = delete;
+    LedgerEntry& operator=(const LedgerEntry&) = delete;
+    ~LedgerEntry() { end(); }
     // False for one that counts nothing (yet, or since it was moved from).
     explicit operator bool() const { return ledger_ != nullptr; }
 
 private:
     friend class Ledger;
-    void take(Life& other) noexcept;
+    void take(LedgerEntry& other) noexcept;
     void end() noexcept;
 
     Ledger* ledger_ = nullptr;
-    Life* older_ = nullptr;
-    Life* newer_ = nullptr;
+    LedgerEntry* older_ = nullptr;
+    LedgerEntry* newer_ = nullptr;
     base::TimePoint born_{};
     Kind kind_ = Kind::count_;
 };
@@ -120,23 +120,23 @@ public:
     [[nodiscard]] const Tally& operator[](Kind kind) const { return at(kind).tally; }
     // When the oldest of those alive was born; nothing where none lives.
     [[nodiscard]] std::optional<base::TimePoint> oldest(Kind kind) const {
-        const Life* oldest = at(kind).oldest;
+        const LedgerEntry* oldest = at(kind).oldest;
         return oldest == nullptr ? std::nullopt : std::optional(oldest->born_);
     }
 
 private:
-    friend class Life;
+    friend class LedgerEntry;
     struct Book {
         Tally tally;
-        Life* oldest = nullptr;
-        Life* newest = nullptr;
+        LedgerEntry* oldest = nullptr;
+        LedgerEntry* newest = nullptr;
     };
     [[nodiscard]] const Book& at(Kind kind) const { return books_[static_cast<std::size_t>(kind)]; }
     [[nodiscard]] Book& at(Kind kind) { return books_[static_cast<std::size_t>(kind)]; }
-    void enter(Life& life);
-    void leave(Life& life) noexcept;
-    // Its neighbours in the list get to know where `life` is now.
-    void relink(Life& life) noexcept;
+    void enter(LedgerEntry& ledger_entry);
+    void leave(LedgerEntry& ledger_entry) noexcept;
+    // Its neighbours in the list get to know where `ledger_entry` is now.
+    void relink(LedgerEntry& ledger_entry) noexcept;
 
     std::array<Book, kKinds> books_{};
     base::TimePoint now_{};

@@ -23,11 +23,11 @@ TimePoint at(Duration since) {
 // Invariant 1: born minus ended equals alive.
 TEST(Ledger, CountsEachKindByItself) {
     Ledger ledger;
-    const Life one(ledger, Kind::stream);
+    const LedgerEntry one(ledger, Kind::stream);
     {
-        const Life two(ledger, Kind::stream);
+        const LedgerEntry two(ledger, Kind::stream);
     }
-    const Life timer(ledger, Kind::timer);
+    const LedgerEntry timer(ledger, Kind::timer);
     EXPECT_EQ(ledger[Kind::stream], (Tally{2, 1, 2}));
     EXPECT_EQ(ledger[Kind::stream].alive(), 1U);
     EXPECT_EQ(ledger[Kind::timer], (Tally{1, 0, 1}));
@@ -36,11 +36,11 @@ TEST(Ledger, CountsEachKindByItself) {
 
 TEST(Ledger, PeakIsTheMostThatEverLivedAtOnce) {
     Ledger ledger;
-    std::vector<Life> lives;
+    std::vector<LedgerEntry> entries;
     for (int i = 0; i < 3; ++i)
-        lives.emplace_back(ledger, Kind::dial);
-    lives.resize(1);
-    lives.emplace_back(ledger, Kind::dial);
+        entries.emplace_back(ledger, Kind::dial);
+    entries.resize(1);
+    entries.emplace_back(ledger, Kind::dial);
     EXPECT_EQ(ledger[Kind::dial], (Tally{4, 2, 3}));
 }
 
@@ -48,11 +48,11 @@ TEST(Ledger, KnowsTheOldestWhoeverEndsFirst) {
     Ledger ledger;
     EXPECT_EQ(ledger.oldest(Kind::stream), std::nullopt);
     ledger.set_now(at(1s));
-    std::optional<Life> first(std::in_place, ledger, Kind::stream);
+    std::optional<LedgerEntry> first(std::in_place, ledger, Kind::stream);
     ledger.set_now(at(2s));
-    std::optional<Life> second(std::in_place, ledger, Kind::stream);
+    std::optional<LedgerEntry> second(std::in_place, ledger, Kind::stream);
     ledger.set_now(at(3s));
-    std::optional<Life> third(std::in_place, ledger, Kind::stream);
+    std::optional<LedgerEntry> third(std::in_place, ledger, Kind::stream);
     EXPECT_EQ(ledger.oldest(Kind::stream), at(1s));
     second.reset();
     EXPECT_EQ(ledger.oldest(Kind::stream), at(1s));
@@ -73,7 +73,7 @@ TEST(Ledger, ACensusAddsUp) {
     Ledger one, two;
     one.set_now(at(9s));
     two.set_now(at(3s));
-    const Life a(one, Kind::socket), b(two, Kind::socket), c(two, Kind::timer);
+    const LedgerEntry a(one, Kind::socket), b(two, Kind::socket), c(two, Kind::timer);
     Census census;
     add(census, one);
     add(census, two);
@@ -81,15 +81,15 @@ TEST(Ledger, ACensusAddsUp) {
     EXPECT_EQ(census[static_cast<std::size_t>(Kind::stream)], Count{});
 }
 
-TEST(Life, IsCountedOnceHoweverItMoves) {
-    static_assert(!std::is_copy_constructible_v<Life>);
+TEST(LedgerEntry, IsCountedOnceHoweverItMoves) {
+    static_assert(!std::is_copy_constructible_v<LedgerEntry>);
     Ledger ledger;
     ledger.set_now(at(1s));
     {
-        Life first(ledger, Kind::connection);
+        LedgerEntry first(ledger, Kind::connection);
         ledger.set_now(at(2s));
-        Life second(std::move(first));
-        Life third;
+        LedgerEntry second(std::move(first));
+        LedgerEntry third;
         third = std::move(second);
         EXPECT_TRUE(third);
         EXPECT_EQ(ledger[Kind::connection], (Tally{1, 0, 1}));
@@ -98,23 +98,23 @@ TEST(Life, IsCountedOnceHoweverItMoves) {
     EXPECT_EQ(ledger[Kind::connection], (Tally{1, 1, 1}));
 }
 
-TEST(Life, AssignmentEndsWhatWasThere) {
+TEST(LedgerEntry, AssignmentEndsWhatWasThere) {
     Ledger ledger;
-    Life life(ledger, Kind::stream);
-    life = Life(ledger, Kind::timer);
+    LedgerEntry ledger_entry(ledger, Kind::stream);
+    ledger_entry = LedgerEntry(ledger, Kind::timer);
     EXPECT_EQ(ledger[Kind::stream].alive(), 0U);
     EXPECT_EQ(ledger[Kind::timer].alive(), 1U);
-    life = Life();
+    ledger_entry = LedgerEntry();
     EXPECT_EQ(ledger[Kind::timer].alive(), 0U);
-    EXPECT_FALSE(life);
+    EXPECT_FALSE(ledger_entry);
 }
 
 // Against a reference model: a vector of births. The lives move whenever the vector grows or something before them
 // goes.
-TEST(Life, AVectorOfThingsIsAlwaysInBalance) {
+TEST(LedgerEntry, AVectorOfThingsIsAlwaysInBalance) {
     EXPECT_TRUE(rc::check([](const std::vector<std::uint8_t>& operations) {
         Ledger ledger;
-        std::vector<Life> things;
+        std::vector<LedgerEntry> things;
         std::vector<TimePoint> births;
         Duration now = 0s;
         for (const std::uint8_t operation : operations) {
@@ -153,9 +153,9 @@ TEST(Ledger, EveryKindHasItsOwnName) {
 TEST(LedgerDeathTest, ALifeThatOutlivesItsLedgerIsOurOwnBug) {
     EXPECT_DEATH(
         {
-            Life life;
+            LedgerEntry ledger_entry;
             Ledger ledger;
-            life = Life(ledger, Kind::stream);
+            ledger_entry = LedgerEntry(ledger, Kind::stream);
         },
         "outlives");
 }

@@ -1,8 +1,8 @@
 #pragma once
 
-// Every metric that a node exports, and how the counters that its parts keep ("quic.dropped_bad_token") become points
-// of them. docs/telemetry.md describes them. Names are the reference's where it has them; units are UCUM. What was
-// refused or lost is in one metric, mesh.drops, by layer and cause, so that one query shows all of it.
+// All metrics that a node exports, and the mapping from its internal counters, such as "quic.dropped_bad_token", to
+// their data points. docs/telemetry.md describes them. Units are UCUM. Everything that was refused or lost is in one
+// metric, mesh.drops, by layer and cause, so that one query shows it all.
 
 #include <cstdint>
 #include <span>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Metrics as values: collected when the exporter asks, from counters that their owners keep anyway. Cumulative
-// temporality: counters and histograms count from the start of the node.
+// The types of metrics. They are collected on demand from counters that their owners keep anyway. Counters and
+// histograms are cumulative since the start of the node.
 
 #include <array>
 #include <cstddef>

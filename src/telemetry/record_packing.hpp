@@ -1,8 +1,7 @@
 #pragma once
 
-// Spans and log records as flat byte strings, for the time that they wait (record_ring.hpp). For this process only:
-// names are the addresses of the literals that they are, numbers are in the machine's order. What leaves the process is
-// encoded by `otlp`.
+// Packs spans and log records into flat byte strings while they wait (record_ring.hpp). The format is private to the
+// process: names are pointers to literals, and numbers are in host byte order. `otlp` encodes what is exported.
 
 #include "base/bytes.hpp"
 #include "telemetry/span.hpp"

@@ -1,11 +1,10 @@
 #pragma once
 
-// Finished records that wait for the exporter: oldest first, within a count and within bytes, since the count of
-// records says little about memory. Full means the oldest goes; who owns the ring counts it.
+// The queue of finished records that wait for the exporter. It is bounded by count and by bytes. When it is full, the
+// oldest record is dropped, and the owner counts that.
 //
-// They wait packed one behind the other in chunks of one size, which the ring uses again until it is empty: a node
-// whose receiver is away for hours makes and forgets records of every size all the time, and on the heap each would
-// leave a hole that the next one does not fit.
+// Records are packed into chunks of one size, which are reused until the queue is empty. Otherwise a node whose
+// receiver is away for hours would fragment the heap.
 
 #include <cstddef>
 #include <cstdint>

@@ -157,7 +157,7 @@ OpenSpan Recorder::make(const SpanSpec& spec, const base::TraceId& trace, const 
     }
     open.span_ = std::make_unique<OpenSpan::Live>();
     ledger_.set_now(base::TimePoint(base::Duration(clock_.unix_ns())));
-    open.span_->life = Life(ledger_, Kind::span);
+    open.span_->ledger_entry = LedgerEntry(ledger_, Kind::span);
     open.span_->spec = &spec;
     open.span_->trace = trace;
     open.span_->id = open.context_.span;

@@ -1,25 +1,21 @@
 #pragma once
 
-// Where a node's spans and log records go: begun, ended, kept until the exporter takes them. One recorder a node, on
-// its loop's thread.
+// Creates a node's spans and log records, and keeps them until the exporter takes them. Each node has one, on its
+// loop's thread.
 //
 // Rules
-//  1. A span that the filter refuses costs one comparison; nothing is made and no clock is read.
-//  2. Sampling is decided once, at the root, from the trace id; children follow their parent, also a remote one
-//     (parentbased). What is not sampled keeps its context, so that the decision travels: within the node always, to
-//     others unless the rule for roots is `always_off`, where it would be said of everything. With the default rule
-//     for roots all is sampled but what somebody else decided otherwise.
-//  3. Records wait within a count and within bytes. Full means the oldest goes, and is counted. Nothing here ever
-//     blocks or fails.
-//  4. A child starts no earlier than its parent: a span with a remote parent is put on the parent's clock by the offset
-//     that the caller states (within its error the clocks are taken for equal), and if that is not enough, moved to the
-//     moment at which the parent's message was sent. Its own children inherit the shift. `clock.shift_ms` and
-//     `clock.error_ms` on the span say what was done.
-//  5. Attributes over the limits are cut or dropped, and counted.
-//  6. A span that is destroyed without end() is not recorded, and counted: it marks a bug of ours.
+//  1. A span that the filter refuses costs one comparison.
+//  2. Sampling is decided at the root, from the trace id, and children follow their parent, even a remote one
+//     (parentbased). An unsampled span keeps its context, so that the decision propagates. It is sent to peers too,
+//     unless the rule for roots is `always_off`. By default all roots are sampled.
+//  3. Waiting records are bounded by count and by bytes. The oldest is dropped and counted. No call blocks or fails.
+//  4. A child never starts before its parent. A span with a remote parent is shifted by the clock offset that the
+//     caller gives, unless that is within its error. If that is not enough, it is moved to the time at which the
+//     parent's message was sent. Its children inherit the shift, and `clock.shift_ms` and `clock.error_ms` record it.
+//  5. Attributes over the limits are truncated or dropped, and counted.
+//  6. A span that is destroyed without end() is a bug. It is counted and not recorded.
 //
-// The clock is read here because a span measures the work between two reads; nothing but descriptions depends on it.
-// In the simulator it is the virtual clock.
+// The recorder reads a clock, which is virtual in the simulator. No decision of a protocol depends on it.
 
 #include <cstddef>
 #include <cstdint>
@@ -109,7 +105,7 @@ private:
     friend class Recorder;
     Recorder* recorder_ = nullptr;
     struct Live : Span {
-        Life life;
+        LedgerEntry ledger_entry;
     };
     std::unique_ptr<Live> span_;
     base::TraceContext context_;

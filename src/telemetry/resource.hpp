@@ -1,6 +1,6 @@
 #pragma once
 
-// Who speaks: the resource of everything that a node exports.
+// The OpenTelemetry resource, which identifies the node in everything that it exports.
 
 #include <string>
 #include <utility>

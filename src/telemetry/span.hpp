@@ -1,7 +1,6 @@
 #pragma once
 
-// Spans, log records and their attributes as values: what the OpenTelemetry data model calls by the same names. Times
-// are nanoseconds since the Unix epoch.
+// Spans, log records and attributes, as in the OpenTelemetry data model. Times are nanoseconds since the Unix epoch.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 
-// The steps of a span, one after the other: each begins where the one before it ended, so that together they fill it,
-// and time in which the process did not get the processor between two steps is not nobody's.
+// Consecutive child spans that fill their parent without gaps. Each begins where the previous one ended, so time
+// without the CPU is attributed to a step too.
 
 #include <cstdint>
 #include <utility>

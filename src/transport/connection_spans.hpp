@@ -1,17 +1,15 @@
 #pragma once
 
-// Tells of connections as spans: mesh.peer.connected wraps a handshake, from the dial or the first packet to what the
-// node made of the new connection; mesh.peer.connect_failed one that came to nothing; mesh.peer.disconnected what the
-// node did about an end, with its real reason. Without a recorder each call costs a branch.
+// Creates the spans of connections. mesh.peer.connected covers a handshake and the node's reaction to it.
+// mesh.peer.connect_failed covers a failed handshake. mesh.peer.disconnected covers the reaction to a close, and gives
+// its reason. Without a recorder, a call costs a branch.
 //
-// A handshake that somebody else began and that failed is told too, but at most at the rate of kRefusedRate;
-// the rest are only counted. Whoever sends bad Initials may choose their rate and the addresses that
-// they claim; the records of the exporter, which the oldest leave first, are kept for what the node itself did. Waiting
-// for a proven address would be no bound (an attacker has one, too) and would hide the commonest mistakes: a client
-// without a protocol in common fails on its first packet.
+// Failed incoming handshakes get spans at most at kRefusedRate, and are otherwise only counted, so that an attacker
+// cannot displace the node's own records. Requiring a validated address would not bound them. It would also hide the
+// most common mistake, a client without a common protocol, which fails on its first packet.
 //
-// A dial is a child of what asked for it as long as that is open (a join, a ping); what is done because of a connection
-// or its end is a child of its span.
+// A dial is a child of the span that requested it, such as a join or a ping, if that is still open. Work that a
+// connection or its end causes is a child of its span.
 
 #include <chrono>
 #include <cstddef>

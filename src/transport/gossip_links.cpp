@@ -71,7 +71,7 @@ bool GossipLinks::dial(const base::EndpointId& id, Peer& peer, base::TimePoint n
     }
     ++counters_.dials;
     Link& link = by_connection_[*connection];
-    link.life = telemetry::Life(ledger_, telemetry::Kind::gossip_link);
+    link.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::gossip_link);
     link.peer = id;
     link.made = now;
     peer.connections.push_back(*connection);
@@ -218,7 +218,7 @@ void GossipLinks::probe(const base::EndpointId& peer, base::Now now) {
 
 void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now, LinkEffects& out) {
     Link& link = by_connection_[event.connection];
-    if (!link.life) link.life = telemetry::Life(ledger_, telemetry::Kind::gossip_link);
+    if (!link.ledger_entry) link.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::gossip_link);
     link.peer = event.peer;
     link.origin = event.origin;
     link.source = event.source;

@@ -1,25 +1,24 @@
 #pragma once
 
-// Links of /iroh-gossip/1: one peer, its connections, one unidirectional stream a topic and direction.
+// The connections of the protocol /iroh-gossip/1. A *link* is one peer with its connections, and has one unidirectional
+// stream per topic and direction.
 //
 // Rules
-//  1. Dial on demand: the first message to a peer without a connection starts a dial; messages wait in a bounded queue.
-//  2. Both sides may dial at once. We send on one connection, the current one, and receive on all. The current one is
-//     the newest, as iroh-gossip has it; except that of two made within kSimultaneousDial in opposite directions both
-//     sides keep the one dialled by the smaller id, so that two grapevine nodes do not each keep a different one for
-//     ever.
-//  3. A connection that is no longer current gets FIN on our streams. A superseded one is closed (code 0) once the peer
-//     has finished its streams too; the peer may go on using it, since its newest need not be ours. If it still does
-//     after kDrainMax, and is heard there last, we go back to it: the one that we kept may have been with a former
-//     incarnation of the peer. A dropped one is closed when both have finished, or after kDrainMax; a dial under way,
-//     on which nothing was said, at once: it would reach the next life of a dead peer, which took it for our newest
-//     connection.
-//  4. Slow peers: what QUIC does not take waits in a queue of kPendingBytesMax a stream; beyond it whole messages are
-//     dropped and counted. Before that happens whoever fills the topic is held back, for a while (topic_pacing.hpp).
-//  5. A bad frame ends its stream (STOP_SENDING), a bad header ends the connection; both are counted.
-//  6. A link is proven when its peer is a neighbour in some topic. One that is not within kProofWithin is dropped; QUIC
-//     sees to incoming ones (quic/unproven.hpp). Until then, it is closed if it brings more than kWindowBytes.
-//     If the table is full, the oldest peer that is no neighbour makes room.
+//  1. The first message to a peer without a connection starts a dial. Messages wait in a bounded queue.
+//  2. Both sides may dial at once. We receive on all connections, and send on the *current* one, which is the newest,
+//     as in iroh-gossip. If two were made in opposite directions within kSimultaneousDial, both sides keep the one that
+//     the smaller id dialled.
+//  3. When a connection stops being current, our streams on it get FIN. If it was superseded, it is closed with code 0
+//     once the peer has finished its streams too. If the peer still prefers it after kDrainMax, we return to it,
+//     because our current one may lead to an earlier incarnation. If the link was dropped, it is closed when both sides
+//     have finished, or after kDrainMax. A pending dial is cancelled at once, because the peer's next incarnation would
+//     take it for our newest connection.
+//  4. Up to kPendingBytesMax per stream wait for a slow peer. Beyond that, whole messages are dropped and counted.
+//     Before that happens, the senders of the topic get back-pressure for a while (topic_pacing.hpp).
+//  5. A bad frame ends its stream (STOP_SENDING), and a bad header ends the connection. Both are counted.
+//  6. A link is *proven* when its peer is a neighbour in some topic. An unproven link is dropped after kProofWithin
+//     (for incoming ones, by quic/unproven.hpp), or when it has sent more than kWindowBytes. If the table is full, the
+//     oldest peer that is not a neighbour is evicted.
 //
 // Source: iroh-gossip 0.101 src/net.rs and src/net/util.rs, as described in docs/design/0001-contracts.md.
 
@@ -106,8 +105,8 @@ public:
     // The path to the peer may be gone, for example because this machine lost an address: makes another connection, and
     // goes over to it at once: messages wait until it is there.
     void renew(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
-    // A word of another incarnation of the peer came: we send where it came from. As a rule that is so already; of two
-    // running nodes with one key each hears by it that the other one is heard.
+    // A message from another incarnation of the peer came: we send where it came from. As a rule that is so already; of
+    // two running nodes with one key each hears by it that the other one is heard.
     void follow(const base::EndpointId& peer, base::TimePoint now);
     // The peer is dead, or has no place here: close at once.
     void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
@@ -182,18 +181,19 @@ private:
         Retirement retirement = Retirement::none;
         std::map<base::TopicId, Outgoing> outgoing;
         std::map<quic::StreamRef, Incoming> incoming;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
     struct Queued {
         base::TopicId topic;
         base::Bytes frame;
     };
     struct Peer {
-        Peer(telemetry::Ledger& ledger) : queue(kQueueWhileDialingMax), life(ledger, telemetry::Kind::send_queue) {}
+        Peer(telemetry::Ledger& ledger)
+            : queue(kQueueWhileDialingMax), ledger_entry(ledger, telemetry::Kind::send_queue) {}
         std::vector<quic::ConnectionRef> connections;  // Oldest first, retiring ones included.
         std::optional<quic::ConnectionRef> current;
         base::BoundedQueue<Queued> queue;  // While no connection, or no stream, is at hand.
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
 
     Peer* find_or_dial(const base::EndpointId& id, base::TimePoint now, LinkEffects& out);

@@ -1,7 +1,7 @@
 #pragma once
 
-// Bytes that a node holds for a peer: half frames, and what the peer has asked for and not read. Each part of a stack
-// adds what it holds, and stack_strangers.cpp keeps the sum within base::strangers::kHeldBytesMax.
+// Accounts for the bytes that a node buffers for a peer: partial frames, and answers that the peer has not read. Each
+// part of a stack adds its share, and stack_strangers.cpp keeps the sum within base::strangers::kHeldBytesMax.
 
 #include <cstddef>
 #include <map>

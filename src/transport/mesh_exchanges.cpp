@@ -26,7 +26,7 @@ void postpone(wire::MeshFrame& frame, base::Duration by) {
 
 MeshSessions::Exchange& MeshSessions::add_exchange(Session& session, quic::StreamRef stream) {
     Exchange& exchange = session.exchanges[stream];
-    if (!exchange.life) exchange.life = telemetry::Life(ledger_, telemetry::Kind::mesh_exchange);
+    if (!exchange.ledger_entry) exchange.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::mesh_exchange);
     return exchange;
 }
 

@@ -19,7 +19,7 @@ MeshSessions::MeshSessions(quic::Endpoint& endpoint, telemetry::Ledger& ledger, 
 
 MeshSessions::Session& MeshSessions::add_session(quic::ConnectionRef connection) {
     Session& session = sessions_[connection];
-    if (!session.life) session.life = telemetry::Life(ledger_, telemetry::Kind::mesh_session);
+    if (!session.ledger_entry) session.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::mesh_session);
     return session;
 }
 

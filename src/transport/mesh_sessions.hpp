@@ -1,30 +1,29 @@
 #pragma once
 
-// The mesh service, ALPN grapevine/mesh/1: connections dialled on demand, hellos, and exchanges of frames, whatever
-// these are about (node/exchange.hpp). What happens to sessions is in mesh_sessions.cpp, what on them in
-// mesh_exchanges.cpp.
+// The sessions of the mesh protocol, ALPN grapevine/mesh/1. A *session* is a QUIC connection, dialled on demand, on
+// which both sides have sent a Hello. It carries exchanges of frames (node/exchange.hpp). mesh_sessions.cpp handles
+// sessions, and mesh_exchanges.cpp the exchanges.
 //
 // Rules
-//  1. The dialler's first stream carries Hello; nothing else is served before both sides have said theirs.
-//  2. What a peer is, the node says by its hello (services/admission/mesh_admission.hpp). An outsider is answered with
-//     Refused {not_admitted}, in the same words whatever was wrong, before anything else is looked at; one that we
-//     dialled is closed. Who was turned away may not try again on the same connection. A Hello of a lower version than
-//     ours is answered by Refused, too.
-//  3. Every stream has a deadline, ours and the peer's: a stream that never ends is reset. Where nothing at all came
-//     from the peer since we asked, the session is lost: it may be with a former incarnation of the peer. Each turn of
-//     this side renews the deadline, up to kMeshTurnsMax: a large directory takes a hundred round trips.
-//  4. A connection that has had no stream for kMeshIdle, and is not in use for deliveries, is closed.
-//  5. An exchange that changes nothing is begun once more on a new session if its own is lost before an answer.
-//  6. Exchanges with one peer that wait for its connection are bounded by kMeshRequestsMax.
-//  7. While a session is wanted, a peer that was silent for kMeshSilence is asked for a sign of life, and when none
-//     comes for as long again, the session is lost. QUIC would wait for its idle timeout of 30 s, and nothing else
-//     notices a peer that has started again at another address. Nor is any session kept with a peer that
-//     greets as another incarnation.
-//  8. Over its limit of hellos a peer is refused as busy.
-//  9. An incoming connection is unproven until its hello is accepted (quic/unproven.hpp). If all places for greeted
-//     ones are taken, a source that holds more than its share makes room, else an idle session, else nobody.
-// 10. A stream that begins with a frame of a later release is reset, so that its sender knows, and the session goes on.
-//     On a stream that has begun otherwise, such a frame is passed over. Both are counted.
+//  1. The dialler's first stream carries Hello. Nothing else is served until both sides have sent theirs.
+//  2. The node decides a peer's role from its hello (services/admission/mesh_admission.hpp). An outsider gets Refused
+//     {not_admitted} before any other check, always with the same text, and cannot retry on that connection. If we
+//     dialled it, the connection is closed. A Hello with a lower version than ours is refused too.
+//  3. Every exchange has a deadline, after which its stream is reset. If the peer has sent nothing at all since our
+//     request, the session is dropped too, because the peer may have restarted. Each of our turns renews the deadline,
+//     up to kMeshTurnsMax, since a large directory takes a hundred round trips.
+//  4. A session that has had no stream for kMeshIdle, and is not used for deliveries, is closed.
+//  5. An idempotent exchange is retried once on a new session if its session is lost before an answer.
+//  6. At most kMeshRequestsMax exchanges wait for the connection to one peer.
+//  7. While a session is in use, a peer that was silent for kMeshSilence is probed, and dropped after the same time
+//     again. QUIC would take 30 s to notice a peer that has restarted at another address. A hello from a new
+//     incarnation ends the sessions with the old one.
+//  8. A peer that exceeds its rate of hellos is refused as busy.
+//  9. An incoming connection is unproven until its hello is accepted (quic/unproven.hpp). If all slots for sessions are
+//     taken, one of a source that has more than its share is evicted, or else an idle one. Otherwise the new one is
+//     refused.
+// 10. A stream that begins with a frame from a later release is reset, so that its sender knows. Later in a stream,
+//     such a frame is skipped. Both are counted, and the session continues.
 
 #include <cstdint>
 #include <functional>
@@ -119,7 +118,7 @@ private:
         bool peer_fin = false;  // nor does the other one.
         base::TimePoint begun;
         base::TimePoint deadline;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
     struct Session {  // One connection.
         base::EndpointId peer;
@@ -140,7 +139,7 @@ private:
         std::uint64_t hello_sent_unix_ns = 0;  // Ours, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
         std::vector<Request> waiting;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
         [[nodiscard]] std::size_t buffered_bytes() const;
         [[nodiscard]] bool is_idle() const { return connected && exchanges.empty() && !wanted && users == 0; }
     };

@@ -1,7 +1,7 @@
 #pragma once
 
-// Tells of hellos as spans, makes those that carry their contexts, and reads from the answers what the peer's clock
-// shows. Without a recorder hellos are bare, and each call costs a branch.
+// Creates the spans of hellos, adds their contexts to the frames, and measures the peer's clock from the answers.
+// Without a recorder, hellos carry no context, and a call costs a branch.
 
 #include <cstdint>
 

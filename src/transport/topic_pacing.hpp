@@ -1,20 +1,19 @@
 #pragma once
 
-// Who waits when a neighbour takes the messages of a topic more slowly than they come.
+// Back-pressure for a gossip topic when a neighbour reads more slowly than messages arrive.
 //
 // Rules
-//  1. A stream is full while QUIC does not take all that was written to it: 1 MiB waits for the peer then. A topic has
-//     room while none of its streams is full.
-//  2. Without room everybody waits who fills the topic: its author, whose broadcast is refused until the topic is ready
-//     again, and the neighbours that send us more of it, by flow control: what they sent is credited when there is
-//     room. So a message that was accepted is not lost on its way, however many hops that has.
-//  3. An author may broadcast kBurstMessages and kBurstBytes in kBurstTime. Who gets a message by announcement alone
-//     asks for it after a while, and by then it must still be in the stores of others (broadcast/message_store.hpp).
-//  4. One slow peer does not stall the others for ever. A stream of which less than kProgressBytes were taken in
-//     kStallMax falls behind: nobody waits for it, and it misses what does not fit, until
-//     all that waits for it was taken. Both are reported.
+//  1. A stream is *full* when QUIC has 1 MiB buffered for it and accepts no more. A topic has room while none of its
+//     streams is full.
+//  2. Without room, this node's broadcasts are refused until the topic is ready again, and neighbours get no
+//     flow-control credit. So back-pressure reaches the author over any number of hops, and accepted messages are not
+//     lost.
+//  3. An author may broadcast kBurstMessages and kBurstBytes in kBurstTime. A lazy peer asks for a message only after a
+//     while, and it must then still be in the stores (broadcast/message_store.hpp).
+//  4. A stream that accepts less than kProgressBytes in kStallMax no longer holds up the topic. It misses the messages
+//     that do not fit, until it has caught up. Both changes are reported.
 //
-// Bounds: as many streams as there are links and topics; as many held streams as neighbours may open.
+// The state is bounded by the numbers of links, topics and incoming streams.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,27 +1,26 @@
 #pragma once
 
-// The authority's words about a closed mesh: a ticket, which says that a node may be in it or visit it, and the list of
-// tickets that are revoked. Both are signed with the mesh's authority key (Ed25519), which no node holds.
+// The two formats that the authority of a closed mesh signs with its Ed25519 key. An *admission ticket* lets a node be
+// a member or a visitor. A *revocation list* cancels admission tickets.
 //
-// An envelope is, as that of a signed message: kind u8, authority's id (32 bytes), body (length and bytes), signature
-// (64 bytes) over the domain string and the body. The domains are "grapevine admission ticket 1" and "grapevine
-// revocation list 1", so that neither is ever taken for the other or for a signed message. The kinds differ from those
-// of signed messages, since a list travels on the mesh's topic, too.
+// Both use the envelope of envelope.hpp: kind u8, the authority's id (32 bytes), the body (length and bytes), and a
+// signature (64 bytes) over the domain string and the body. The domains are "grapevine admission ticket 1" and
+// "grapevine revocation list 1". Their kinds differ from those in digest.hpp, because lists travel on the mesh's topic
+// too.
 //
 // Body of a ticket, in postcard: version u8 · mesh · node id (32 bytes) · use u8 · list of types · expiry u64 · serial
 // u64. Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the
 // serial's distance from the one before (the first: from 0) u64 · expiry u64. Expiries are in seconds since the epoch.
 //
-// Rules, with their reasons:
-//  1. There is one form only: shortest varints, types and serials in strictly ascending order, nothing after the last
-//     field and nothing after the signature. A signed message ignores fields that it does not know; here a field may
-//     narrow what is allowed, and whoever overlooks it would allow too much. So a new field is a new version.
-//  2. Every ticket expires, at kExpiryMax at the latest: a key that was lost must not open a mesh for ever, and a list
-//     of revocations can forget what has expired.
-//  3. A member's ticket names at most kTicketTypesMax node types; none: any. A visitor has no type in the mesh.
-//  4. A list has at most kRevokedMax tickets: with the longest name and the worst serials it still is one gossip
-//     message. Serials may be random or counted; counted ones need fewer bytes.
-//  5. A list can revoke a whole node, and a serial can say when its ticket was signed: revoked_nodes.hpp.
+// Rules
+//  1. The encoding is canonical: shortest varints, strictly ascending types and serials, and no trailing bytes. An
+//     unknown field might restrict a ticket, so it must not be ignored. A new field needs a new version.
+//  2. Every ticket expires, at kExpiryMax at the latest. So a lost key does not open a mesh for ever, and a list can
+//     drop expired entries.
+//  3. A member's ticket names at most kTicketTypesMax node types, or none for any type. A visitor has no type.
+//  4. A list has at most kRevokedMax entries, so it always fits one gossip message. Serials may be random or
+//     sequential; sequential ones take fewer bytes.
+//  5. A list can also revoke a whole node, and a serial can hold the time of signing (revoked_nodes.hpp).
 
 #include <compare>
 #include <cstddef>

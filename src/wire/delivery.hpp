@@ -1,26 +1,26 @@
 #pragma once
 
-// The frames by which messages are delivered on ALPN grapevine/mesh/1: a message, how it ended, how many more are
-// taken, a message that is too large for a frame, and a stream of bytes.
+// The frames of message delivery on ALPN grapevine/mesh/1.
 //
-// Form and rules are those of mesh.hpp: tag u8, length (postcard varint), payload (postcard); bytes after the known
-// fields are ignored. A sender's first bidirectional stream that begins with Deliver is the delivery stream of its
-// session: Deliver one way, Outcome and Window the other. OpenStream begins a stream of its own, is answered by an
-// Outcome on it, and raw bytes follow both ways once that is `acknowledged`. DeliverLarge begins one, too: its payload
-// follows as raw bytes, then the end of that direction; the Outcome comes back on it, perhaps before the payload is
-// whole.
+// The framing is that of mesh.hpp: tag u8, length (postcard varint), payload (postcard). Bytes after the known fields
+// are ignored. There are three kinds of bidirectional streams:
+// - One that begins with Deliver is the session's delivery stream. Deliver goes one way, and Outcome and Window the
+//   other.
+// - OpenStream is answered with an Outcome. If that is `acknowledged`, raw bytes follow in both directions.
+// - DeliverLarge is followed by its raw payload and FIN. The Outcome comes back on the same stream, possibly before the
+//   payload is complete.
 //
-// Payloads: Deliver: sequence u64, kind u8, copy u8, after u64, settled u64, time left u32 (ms), name, payload, context
-// · Outcome: sequence u64, code u8, payload (a reply, or a text where it is no acknowledgement), context, times ·
-// Window: messages u32, bytes u32 · OpenStream: sequence u64, time left u32 (ms), name, context · DeliverLarge: as
-// Deliver, with size u32 in place of the payload.
+//   Deliver       sequence u64, kind u8, copy u8, after u64, settled u64, time left u32 (ms), name, payload, context
+//   DeliverLarge  as Deliver, with size u32 in place of the payload
+//   OpenStream    sequence u64, time left u32 (ms), name, context
+//   Outcome       sequence u64, code u8, payload (the reply, or the text of a failure), context, times
+//   Window        messages u32, bytes u32
 //
-// Time travels as time left, so that clocks do not matter: the deadline of the receiver is that of the sender and the
-// way of the frame. Hence two fields beside the sequence by which the receiver knows what it may forget:
-//  - `settled`: the sender has the outcome of all its messages up to this sequence, whoever they were for, and sends
-//    none of them any more. What the receiver still remembers of them is of no use.
-//  - `copy`: `again` where an earlier copy was written on a session that is gone, so that it may have been handled. The
-//    receiver takes it only if it can be sure that it did not handle it. A sender that does not mind says `first`.
+// Deadlines are sent as the time left, so clocks need not agree. The receiver's deadline is later by the frame's travel
+// time. Two fields tell the receiver what it may forget:
+// - `settled`: the sender has the outcomes of all its messages up to this sequence number, and will not repeat them.
+// - `copy` is `again` if an earlier copy was written on a lost session. The receiver then accepts the message only if
+//   it is sure that it has not handled it. A sender that does not mind duplicates sends `first`.
 
 #include <cstddef>
 #include <cstdint>
@@ -44,7 +44,7 @@ inline constexpr std::size_t kOutcomeTextMax = 256;
 // What a message takes of a window's bytes beside its payload and its name; a round figure for what both ends keep.
 inline constexpr std::size_t kDeliverOverhead = 64;
 
-// Counts the messages of one life of a sender, from 1, whoever they are for.
+// Counts the messages of one incarnation of a sender, from 1, whoever they are for.
 struct MessageSequence {
     std::uint64_t value = 0;
     friend auto operator<=>(const MessageSequence&, const MessageSequence&) = default;

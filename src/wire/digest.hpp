@@ -1,22 +1,23 @@
 #pragma once
 
-// What a node says about itself and about others on its mesh's topic: signed messages with sequence numbers.
+// The signed messages on a mesh's topic. A *digest* is a signed node record with a sequence number. An *accusation*
+// says that another node does not answer.
 //
-// An envelope is: kind u8, signer id (32 bytes), body (length and bytes), signature (64 bytes) over
-// "grapevine statement 1" || kind || body. The body is kept as it came, so that whoever forwards it forwards exactly
-// what was signed; bytes after the known fields are ignored, which is how fields are added without a new version. An
-// envelope has one form only: its length is the shortest varint and nothing follows the signature, so that nobody can
-// make a second message of a signed one.
+// The envelope is kind u8, the signer's id (32 bytes), the body (length and bytes), and a signature (64 bytes) over
+// "grapevine statement 1" || kind || body. The body is forwarded exactly as it was signed. Bytes after its known fields
+// are ignored, so fields can be added without a new version. The envelope is canonical (envelope.hpp).
 //
-// Body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 · list of
-// addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU budget,
-// memory budget u32 · context · ticket · release · upkeep u8 · observed (no bytes). Body of an accusation (kind 2):
-// version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 · context. The context
-// (wire/trace_codec.hpp) is that of the span in which the author said it: it is signed with the rest, so that nobody on
-// the way can move a signed message to another trace. The ticket is the author's admission to a closed mesh, the bytes
-// of its envelope (wire/admission.hpp); in an open mesh there is none. The context and all after it are TrailingFields
-// (wire/postcard.hpp). With the longest names and ticket, and as many direct addresses and neighbours as are allowed, a
-// digest is still a signed message.
+// The body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 ·
+// list of addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU
+// budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes).
+//
+// The body of an accusation (kind 2): version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 ·
+// context.
+//
+// The context (wire/trace_codec.hpp) is that of the author's span. It is signed, so nobody can move the message to
+// another trace. The admission ticket is its whole envelope (wire/admission.hpp), and is empty in an open mesh. The
+// context and all later fields are TrailingFields (wire/postcard.hpp). The largest allowed digest still fits the limit
+// of a signed message.
 
 #include <compare>
 #include <cstddef>

@@ -1,11 +1,10 @@
 #pragma once
 
-// What an endpoint says of itself in DNS, in iroh's form: TXT records, each string of which is "relay=<url>",
-// "addr=<ip:port>" or "user-data=<text>". They stand at `_iroh.<z-base-32 of the id>.<origin>`, and inside a pkarr
-// packet without the origin.
+// An endpoint's DNS TXT records in iroh's format. Each string is "relay=<url>", "addr=<ip:port>" or "user-data=<text>".
+// They are at `_iroh.<z-base-32 of the id>.<origin>`, and inside a pkarr packet without the origin.
 //
-// Strings with other keys, and values that do not parse, are passed over: they may be of a later iroh. iroh itself
-// refuses a whole record set that has an unknown key, so nothing else is ever written.
+// Unknown keys and unparsable values are skipped, because they may come from a later iroh. We write no other keys,
+// because iroh refuses a record set with an unknown one.
 
 #include <span>
 #include <string>

@@ -1,9 +1,11 @@
 #pragma once
 
-// The envelope of what is signed: kind u8, signer id (32 bytes), body (length and bytes), signature (64 bytes) over
-// domain || kind || body. It has one form only: its length is the shortest varint and nothing follows the signature, so
-// that nobody can make a second message of a signed one. The domain says what the signature is for; one is never a
-// prefix of another.
+// The envelope of all signed messages: kind u8, the signer's id (32 bytes), the body (length and bytes), and a
+// signature (64 bytes) over domain || kind || body. The domain string separates the uses of a key; none is a prefix of
+// another.
+//
+// The encoding is canonical: the length is the shortest varint, and nothing follows the signature. So nobody can derive
+// a second valid message from a signed one.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,14 +1,11 @@
 #pragma once
 
-// What the frame formats of ALPN grapevine/mesh/1 share: tag u8, length (postcard varint), payload. A family of frames
-// (mesh.hpp, delivery.hpp) says which tags it has and how large each may be; splitting and refusing is the same for
-// all.
+// Splits a stream into the frames of ALPN grapevine/mesh/1: tag u8, length (postcard varint), payload. Each family of
+// frames (mesh.hpp, delivery.hpp) defines its tags and their size limits.
 //
-// A caller that drains next() after each feed() makes a splitter hold less than one frame; a length over the limit is
-// refused before any byte of the payload is waited for. After an error the stream is dead: what is fed is dropped and
-// next() goes on failing.
-//
-// A frame with a tag that the family lacks comes from a later release: it is passed over and counted.
+// If the caller drains next() after each feed(), the splitter holds less than one frame. An oversized frame is refused
+// as soon as its length is read. After an error, input is dropped and next() keeps failing. A frame with an unknown tag
+// comes from a later release, and is skipped and counted.
 
 #include <cstddef>
 #include <cstdint>

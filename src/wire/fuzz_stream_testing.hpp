@@ -1,6 +1,6 @@
 #pragma once
 
-// A stream of frames, fed piece by piece to a reader: what every fuzzer of such streams compares for several pieces.
+// Feeds a stream to a reader in pieces, so that fuzzers can check that the result does not depend on how it is split.
 
 #include <algorithm>
 #include <cstddef>

@@ -1,23 +1,29 @@
 #pragma once
 
-// The frames of ALPN grapevine/mesh/1: hello, ping and pong, echo, directory exchange, queries of names, list of
-// revocations, observed address, hole punching, where others see a node.
+// The frames of the mesh protocol, ALPN grapevine/mesh/1.
 //
-// Every exchange is one bidirectional stream opened by the asker. A frame is tag u8, length (postcard varint), payload
-// (postcard). The dialler's first stream carries Hello and is answered by Hello or Refused; no other stream is served
-// before. Bytes of a payload after the known fields are ignored, so that later releases can add fields.
+// Each exchange is one bidirectional stream, opened by the side that asks. A frame is tag u8, length (postcard varint),
+// payload (postcard). The dialler's first stream carries Hello, which is answered with Hello or Refused; no other
+// stream is served before that. Bytes after the known fields are ignored, so later releases can add fields.
 //
-// Payloads: Hello: version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release ·
-// Refused: code u8, text · Ping: nonce u64, context · Pong: nonce u64, context, times · Echo: bytes · SyncTurn: list of
-// ranges, list of wanted ids, list of signed messages, list of tombstones (id, sequence), context · Resolve and
-// Resolved: resolve.hpp · Revocations: bytes · ObservedAddress: `00`, 4 bytes and port u16, or `01`, 16 bytes and port
-// · PunchMe and Introduce: id, list of such addresses, in a PunchMe the ports u8 if they are told · Locate: id ·
-// Located: `00`, or `01` and such an address; port u16. A range is its `from` and its content: `00`, or `01` and 16
-// bytes, or `02` and a list of {id, sequence u64}. Ranges ascend strictly by `from`; so do the entries of a range,
-// within its bounds.
+//   Hello              version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release
+//   Refused            code u8, text
+//   Ping               nonce u64, context
+//   Pong               nonce u64, context, times
+//   Echo, Revocations  bytes
+//   SyncTurn           lists of ranges, wanted ids, signed messages and tombstones (id, sequence); context
+//   Resolve, Resolved  see resolve.hpp
+//   ObservedAddress    an address: `00`, 4 bytes and port u16, or `01`, 16 bytes and port
+//   PunchMe            id, list of addresses, optionally ports u8
+//   Introduce          id, list of addresses
+//   Locate             id
+//   Located            `00`, or `01` and an address; port u16
 //
-// Context and times (wire/trace_codec.hpp) are there only in a trace: the context of the span that sends the
-// frame, in a SyncTurn only in an exchange's first; the times in an answer to a frame that had a context.
+// A range is its `from` and its content: `00`, or `01` and a fingerprint of 16 bytes, or `02` and a list of {id,
+// sequence u64}. Ranges ascend strictly by `from`, and so do the entries of a range, within its bounds.
+//
+// Context and times (wire/trace_codec.hpp) are present only when tracing. The context is that of the sending span; of a
+// sync, only the first turn has one. The times are in the answer to a frame that had a context.
 
 #include <array>
 #include <cstddef>
@@ -56,7 +62,7 @@ struct Hello {                 // Tag 0x01.
     std::uint8_t version = 1;  // Of how sessions are begun. Who greets with a higher one speaks this one, too.
     std::string mesh;
     std::string type;
-    std::uint64_t incarnation = 0;  // Drawn anew in each life of a node; zero: not told.
+    std::uint64_t incarnation = 0;  // Drawn anew in each incarnation of a node; zero: not told.
     base::Bytes ticket{};           // An admission ticket for the mesh of the one that is greeted; empty: none.
     base::TraceContext context{};
     std::optional<AnswerTimes> times{};  // Only of the one that answers.
@@ -131,7 +137,7 @@ struct ObservedAddress {  // Tag 0x13.
 // "`who` waits for datagrams of yours at these addresses, now." Where both sides are behind a NAT, each must send to
 // the other before anything gets in. Said by `who` itself on a connection through a relay, and answered by the same; or
 // by a common neighbour, to which it was said by Introduce. After PUNCH_ME_NOW (draft-seemann-quic-nat-traversal).
-// With `ports`, it is ready to guess now, if the other one is as well (paths/port_guessing.hpp).
+// With `ports`, it is ready to guess now, if the other one is as well (paths/birthday_traversal.hpp).
 enum class OuterPorts : std::uint8_t {
     untold = 0,
     fixed = 1,   // The router of `who` shows everybody the same port.

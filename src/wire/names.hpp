@@ -1,7 +1,7 @@
 #pragma once
 
-// Names of members: <mesh>.<type>.<first hex digits of the id>, or <mesh>.<type> for any of a type. Every layer that
-// reads a name reads it here.
+// Parses the names of members: <mesh>.<type>.<first hex digits of the id>, or <mesh>.<type> for any member of a type.
+// All layers use this parser.
 
 #include <cstddef>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// A look at an envelope before its signature is checked. A signature costs 48 µs, reading these fields a hundredth of
-// that; so what can be refused by them alone is refused first. Nothing is believed because of a glance.
+// Reads a few fields of an envelope before its signature is checked. A check takes 48 µs, a hundred times as long, so
+// messages that these fields rule out are refused first. The fields are never trusted.
 
 #include <optional>
 #include <string>

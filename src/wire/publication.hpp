@@ -1,17 +1,16 @@
 #pragma once
 
-// Content for a whole mesh: the notice by which its author announces it, signed, said on the mesh's topic, and the
-// query for a piece of it (delivery/publications.hpp says what is done with both).
+// The formats of publications: the author's signed notice on the mesh's topic, and the request for a chunk.
+// delivery/publications.hpp has the protocol.
 //
-// A notice has the envelope of envelope.hpp, with a domain and a kind of its own, so that it is never taken for
-// another signed message of the topic (digest.hpp, admission.hpp). Its body, in postcard: version u8 · mesh · type ·
-// number u64 · hash (32 bytes) · size u32 · ticket (bytes) · context. The type is the author's, and the ticket its
-// admission to a closed mesh, empty in an open one: so whoever hears the notice can judge it without having met the
-// author.
+// A notice has the envelope of envelope.hpp, with its own domain and kind. Its body, in postcard: version u8 · mesh ·
+// type · number u64 · hash (32 bytes) · size u32 · admission ticket (bytes) · context. The type and the admission
+// ticket are the author's, so a receiver can validate the notice without the author's digest. The ticket is empty in an
+// open mesh.
 //
-// A piece is asked for by a request (delivery.hpp) to chunk_target() of whoever may have the content. Payload: hash (32
-// bytes) · offset u32 · size u32. The reply is the bytes from there on, at most `size`; none says that the content is
-// not there. Names that end so are the library's own, and no application's.
+// A chunk is fetched with a request (delivery.hpp) to the reserved name chunk_target(). Its payload is hash (32 bytes)
+// · offset u32 · size u32. The reply is up to `size` bytes from that offset, and is empty if the peer lacks the
+// content.
 
 #include <cstddef>
 #include <cstdint>

@@ -52,7 +52,7 @@ struct RelayConfirmed {
     friend bool operator==(const RelayConfirmed&, const RelayConfirmed&) = default;
 };
 struct RelayDenied {
-    std::string_view reason;  // The relay's words.
+    std::string_view reason;  // The relay's text.
     friend bool operator==(const RelayDenied&, const RelayDenied&) = default;
 };
 struct RelayDatagrams {

@@ -1,9 +1,9 @@
 #pragma once
 
-// The release of grapevine that a node runs, as the node says it in its digests and hellos: for whoever upgrades a mesh
-// node by node, and for a sender that must know whether its peer understands what came later.
+// The release of grapevine that a node runs, as sent in its digests and hellos. It serves operators during a rolling
+// upgrade, and senders that need to know what a peer understands.
 //
-// One of the TrailingFields (wire/postcard.hpp): three varints.
+// It is three varints among the TrailingFields (wire/postcard.hpp).
 
 #include <array>
 #include <compare>

@@ -1,14 +1,16 @@
 #pragma once
 
-// The query where somebody is, and its answer: payloads of two frames of ALPN grapevine/mesh/1. One stream each;
-// the asker sends Resolve and is answered by Resolved, or by Refused (wire/mesh.hpp).
+// The frames of a name lookup on ALPN grapevine/mesh/1. Each lookup has its own stream. Resolve is answered with
+// Resolved, or with Refused (wire/mesh.hpp).
 //
-// Payloads: Resolve: name, hops u8, context · Resolved: code u8, list of (age u32, envelope), text, context, times.
-// Bytes after the known fields are ignored. Context and times are those of all answered frames (wire/trace_codec.hpp).
+//   Resolve   name, hops u8, context
+//   Resolved  code u8, list of (age u32, envelope), text, context, times
 //
-// A name is not empty and printable ASCII here; whether it is the name of anything, whoever answers decides, so that
-// later forms of names are answered and do not break the stream. A digest travels as the envelope that its author
-// signed; the age is the answerer's word, in milliseconds since the digest was heard, and nothing more than that.
+// Bytes after the known fields are ignored. wire/trace_codec.hpp describes the context and the times.
+//
+// The decoder only requires a name to be non-empty, printable ASCII, so that later forms of names get an answer instead
+// of breaking the stream. A digest is sent in its author's signed envelope. Its age, in milliseconds since the answerer
+// received it, is unverified.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,18 +1,17 @@
 #pragma once
 
-// How a list of revocations names a whole node, and how a ticket says when it was signed.
+// How a revocation list revokes a whole node, and how an admission ticket records when it was signed. Both formats are
+// decoded strictly, so these facts are packed into existing fields.
 //
-// Tickets and lists are decoded strictly, so both facts have their place in the fields that exist.
-//
-// Rules, with their reasons:
-//  1. A dated serial holds the second in which the ticket was signed (34 bits, until the year 2514), and 30 bits of a
-//     hash of that second and the ticket's other fields. The hash tells a dated serial from a random one,
-//     of which one in 2^30 is taken for dated, and keeps apart the tickets of one second.
-//  2. An entry of a list whose expiry is at least kRevokedNodeFrom, which no ticket reaches, revokes a node. Its serial
-//     is the node's number: the first eight bytes of its id. What the expiry has above kRevokedNodeFrom is a moment:
-//     the entry revokes every ticket of the node that was signed until then, and those that do not say when.
-//  3. A ticket that is signed later admits the node again: to revoke a node is not for ever, and needs no undoing.
-//  4. kExpiryMax itself is no such moment: it is the expiry of a revoked serial whose ticket is not known.
+// Rules
+//  1. A *dated* serial holds the second of signing (34 bits, enough until 2514), and 30 bits of a hash of that second
+//     and the ticket's other fields. The hash distinguishes it from a random serial, except for one in 2^30, and from
+//     other tickets of the same second.
+//  2. A list entry with an expiry of at least kRevokedNodeFrom, which no ticket reaches, revokes a node. Its serial is
+//     the first eight bytes of the node's id. The expiry minus kRevokedNodeFrom is a time. The entry revokes all the
+//     node's tickets that were signed until then, and all undated ones.
+//  3. A ticket that is signed later admits the node again.
+//  4. kExpiryMax is not such a time. It is the expiry of a revoked serial whose ticket is unknown.
 
 #include <cstdint>
 #include <optional>

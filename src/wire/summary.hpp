@@ -1,17 +1,17 @@
 #pragma once
 
-// What a gateway says of its mesh on the backbone: a signed, sequenced summary (docs/design/0002-fabric.md).
+// The *summary* of a mesh, which a gateway signs and broadcasts on the backbone (docs/design/0002-fabric.md).
 //
 // The envelope is that of wire/envelope.hpp, kind 1, under "grapevine summary 1". Body, in postcard: version u8 ·
 // fabric · mesh · sequence u64 · list of gateways (id of 32 bytes, list of addresses) · list of members (type, count
 // u32) · Option of the authority (32 bytes) · ticket (bytes) · context. Bytes after the known fields are ignored.
 //
-// A body has one meaning: types ascend strictly, no gateway is named twice, a mesh with an authority (a closed one)
-// tells no members, and only such a one has a ticket, which is the signer's and opaque here. The context is that of
-// digests (wire/digest.hpp).
+// The body is canonical: types ascend strictly, and no gateway appears twice. A closed mesh has an authority and the
+// signer's admission ticket, which is opaque here, and lists no members. An open mesh has no ticket. The context is as
+// in wire/digest.hpp.
 //
-// An address of more than kSummaryAddrBytesMax is left out by the signer and refused by the reader. That bounds the
-// whole: the largest summary takes kSummaryMax, which fits one message of iroh-gossip.
+// The signer omits an address longer than kSummaryAddrBytesMax, and the reader refuses one. So a summary has at most
+// kSummaryMax bytes, and fits one message of iroh-gossip.
 
 #include <cstddef>
 #include <cstdint>

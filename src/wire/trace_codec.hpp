@@ -1,14 +1,13 @@
 #pragma once
 
-// The fields that tracing adds to our frames and signed messages, among their TrailingFields (wire/postcard.hpp): a
-// trace context, and where a frame answers another one, the two times that the asker needs to compare clocks.
+// The fields that tracing adds to frames and signed messages, among their TrailingFields (wire/postcard.hpp). One is a
+// trace context. The other, in answers, is the two times that the asker needs to compare clocks.
 //
 //   context: 01 · trace id 16 bytes · span id 8 bytes · flags u8 (bit 0: sampled) · sent time, 8 bytes big-endian
 //   times:   01 · received time, 8 bytes big-endian · sent time, 8 bytes big-endian
 //
-// Times are Unix nanoseconds. Contexts that are not valid are not written, and read as none. One that is not sampled
-// says that its trace was left out, so that nobody records a part of it; whether that is worth its bytes, the sender's
-// sampler decides.
+// Times are Unix nanoseconds. An invalid context is not written, and is read as none. An unsampled context tells the
+// receiver not to record a fragment of the trace; the sender's sampler decides whether to send it.
 
 #include <cstdint>
 #include <optional>

@@ -1,15 +1,20 @@
 #pragma once
 
-// What a gateway writes on a stream by which a node watches its directory, or the meshes that it knows
-// (docs/design/0003-console.md). The watcher opens it by name (delivery.hpp) and then says nothing: a later version of
-// this format has another name. Names that end so are the library's own, and no application's.
+// The frames with which a gateway streams its directory, or the list of meshes, to a watcher
+// (docs/design/0003-console.md). The watcher opens a stream to a reserved name (delivery.hpp), and sends nothing. A
+// later version of this format will have another name.
 //
-// Form and rules are those of mesh.hpp: tag u8, length (postcard varint), payload (postcard); bytes after the known
-// fields are ignored. Begin comes first, and once. Payloads: Begin: version u8, mesh, staleness u32 (ms) · Told: age
-// u32 (ms), signed message · Whole: nothing · Gone: id (32 bytes), cause u8 · Beat: nothing · Mesh: name, change u8.
+// The framing is that of mesh.hpp, and bytes after the known fields are ignored. Begin comes first, and only once.
 //
-// A signed message travels as its author signed it (digest.hpp); the age is the gateway's word, in milliseconds since
-// it was heard there. Gone and Mesh are the gateway's word alone: by them it can withhold, and nothing more.
+//   Begin  version u8, mesh, staleness u32 (ms)
+//   Told   age u32 (ms), signed message
+//   Whole  nothing; it ends the snapshot
+//   Gone   id (32 bytes), cause u8
+//   Beat   nothing
+//   Mesh   name, change u8
+//
+// A signed message is sent as its author signed it (digest.hpp). Ages, Gone and Mesh are not signed, so a gateway can
+// use them to withhold information, but not to forge a member.
 
 #include <cstddef>
 #include <cstdint>

@@ -10,7 +10,7 @@
 #include "command/command.hpp"
 #include "command/mesh/mesh_node.hpp"
 #include "command/mesh/mesh_options.hpp"
-#include "command/mesh/mesh_words.hpp"
+#include "command/mesh/signed_argument.hpp"
 #include "command/shared/query.hpp"
 
 namespace grapevine::apps {
@@ -79,7 +79,7 @@ int give(const wire::SignedRevocations& list, const MeshNode& node, const cli::P
 
 int run_give(const cli::Parsed& parsed) {
     for (const std::string& word : parsed.positionals) {
-        const auto given = read_mesh_word(word);
+        const auto given = read_signed_argument(word);
         if (!given) return cli::fail_with(given.error());
         if (std::holds_alternative<io::Authority>(*given)) {
             return cli::fail_usage("'" + base::printable(word) +

@@ -1,6 +1,6 @@
 #pragma once
 
-// A node that runs on this machine, as the commands `grapevine mesh ...` see it: who it is, and how its mesh is closed.
+// A local running node as the `grapevine mesh` commands see it: its identity and the authority of its mesh.
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the commands `grapevine mesh ...` share: how long something holds, whom it is for, and today.
+// The options that the `grapevine mesh` commands share: the period of validity, the node, and the current date.
 
 #include <cstdint>
 #include <filesystem>

@@ -13,7 +13,7 @@
 #include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/mesh/mesh_options.hpp"
-#include "command/mesh/mesh_words.hpp"
+#include "command/mesh/signed_argument.hpp"
 #include "io/files/admission_files.hpp"
 #include "io/files/authority_file.hpp"
 #include "wire/revoked_nodes.hpp"
@@ -77,7 +77,7 @@ Holding standing_of(const base::EndpointId& signer, const std::string& mesh, con
     return {};
 }
 
-Holding standing_of(const MeshWord& shown, const Against& against, const cli::Parsed& parsed) {
+Holding standing_of(const SignedArgument& shown, const Against& against, const cli::Parsed& parsed) {
     if (const auto* ticket = std::get_if<wire::SignedTicket>(&shown)) return standing_of(*ticket, against, parsed);
     if (const auto* list = std::get_if<wire::SignedRevocations>(&shown))
         return standing_of(list->authority, list->value.mesh, against, parsed);
@@ -118,7 +118,7 @@ object json_of(const io::Authority& authority) {
     return {{"kind", "authority"}, {"mesh", authority.mesh}, {"authority", authority.key.id().hex()}};
 }
 
-std::string as_json(const MeshWord& shown, const Holding& standing) {
+std::string as_json(const SignedArgument& shown, const Holding& standing) {
     object out = std::visit([](const auto& value) { return json_of(value); }, shown);
     out["holds"] = standing.cause.empty();
     if (!standing.cause.empty()) {
@@ -128,14 +128,14 @@ std::string as_json(const MeshWord& shown, const Holding& standing) {
     return cli::json_line(out);
 }
 
-std::vector<admission::TextRow> rows_of(const MeshWord& shown) {
+std::vector<admission::TextRow> rows_of(const SignedArgument& shown) {
     if (const auto* ticket = std::get_if<wire::SignedTicket>(&shown)) return admission::describe(*ticket, wall_now());
     if (const auto* list = std::get_if<wire::SignedRevocations>(&shown)) return admission::describe(*list, wall_now());
     const auto& authority = std::get<io::Authority>(shown);
     return {{"mesh", authority.mesh}, {"authority", authority.key.id().hex()}};
 }
 
-std::string as_lines(const MeshWord& shown, const Holding& standing) {
+std::string as_lines(const SignedArgument& shown, const Holding& standing) {
     std::vector<admission::TextRow> rows = rows_of(shown);
     if (!std::holds_alternative<io::Authority>(shown) || !standing.cause.empty())
         rows.push_back({"holds", standing.cause.empty() ? "yes" : "no: " + standing.text});
@@ -151,7 +151,7 @@ std::string as_lines(const MeshWord& shown, const Holding& standing) {
 }
 
 int run_mesh_show(const cli::Parsed& parsed) {
-    const auto shown = read_mesh_word(parsed.positionals[0]);
+    const auto shown = read_signed_argument(parsed.positionals[0]);
     if (!shown) return cli::fail_with(shown.error());
     const auto against = against_of(parsed);
     if (!against) return cli::fail_with(against.error());

@@ -1,16 +1,16 @@
 #pragma once
 
-// `serve --exec`: each message is answered by a process of its own.
+// Implements `serve --exec`, which starts a process for each message.
 //
-// Rules:
-// 1. The command is given to /bin/sh. The payload is its stdin, its stdout is the reply. $GRAPEVINE_FROM is the
-//    sender's id, $GRAPEVINE_NAME the name as addressed, $GRAPEVINE_KIND `send` or `request`.
-// 2. Exit code 0 is `done`. Anything else is `handler_failed`, with the last line of stderr as the text, or how it
-//    ended if that is empty. So is a command that reads or says nothing: what it did not read is thrown away.
-// 3. It is killed when `time_max`, or the message's own time, has passed, and when it has said more than `output_max`.
-// 4. With the shell its whole process group is killed, at the end as well: what it left running in the background goes
-//    with it. If this process is killed, the kernel kills the shell; what the shell had started sees its pipes close.
-// 5. The process ignores SIGPIPE: a command may end before it has read its stdin.
+// Rules
+//  1. /bin/sh runs the command. The payload is its stdin, and its stdout is the reply. $GRAPEVINE_FROM is the sender's
+//     id, $GRAPEVINE_NAME the name as addressed, and $GRAPEVINE_KIND `send` or `request`.
+//  2. Exit code 0 means `done`. Anything else means `handler_failed`, with the last line of stderr as its text, or else
+//     how the process ended. Input that the command does not read is discarded.
+//  3. The command is killed after `time_max` or the message's deadline, or when its output exceeds `output_max`.
+//  4. Its whole process group is killed, also after a normal end, so nothing stays in the background. If this process
+//     is killed, the kernel kills the shell, and the shell's children see their pipes close.
+//  5. This process ignores SIGPIPE, because a command may end before it has read its stdin.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,14 +1,13 @@
 #pragma once
 
-// The fabric as the running nodes of this machine know it: each is asked for its directory, all at once, and the
-// answers become one list.
+// Asks all local nodes for their directories at once, and merges the answers into one list.
 //
 // Rules
-//  1. A node has one row. Its own word about itself wins; else that of whoever heard of it last.
-//  2. It is suspected by whoever accuses it in any of the answers.
-//  3. A node that runs here and does not answer (it is wedged, or its control socket is full) is listed all the same,
-//     with the reason. Once somebody has answered, the others have kPatience.
-//  4. Nodes of one mesh that do not know each other are no mesh, though they name it alike: that is said.
+//  1. Each node has one row. Its own answer wins, or else the most recent information about it.
+//  2. Its accusers are the union of those in all answers.
+//  3. A local node that does not answer is still listed, with the reason. After the first answer, the others have
+//     kPatience.
+//  4. If nodes use the same mesh name but do not know each other, the list says so.
 
 #include <functional>
 #include <memory>

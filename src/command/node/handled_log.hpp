@@ -1,13 +1,13 @@
 #pragma once
 
-// `serve --record` and `--count`: one record for each message that reached the handler, written before it is answered.
+// Implements `serve --record` and `--count`. Each message that reaches the handler is recorded before it is answered.
 //
-// Rules:
-// 1. A record is one write(2) at the end of the file, so it is whole or absent even if the process is killed, and
-//    several processes may share a file. A write that the file system cut short is taken back.
-// 2. It is not synced: it survives the process, not the machine.
-// 3. A line is "<sender, 64 hex> <incarnation, 16 hex> <sequence>\n"; a binary record 48 bytes: the sender's id, then
-//    incarnation and sequence, big endian.
+// Rules
+//  1. A record is appended with one write(2). So it is whole or absent even if the process is killed, and several
+//     processes can share a file. A short write is undone.
+//  2. The file is not synced. It survives a crash of the process, but not of the machine.
+//  3. A text record is "<sender, 64 hex> <incarnation, 16 hex> <sequence>\n". A binary record has 48 bytes: the
+//     sender's id, then the incarnation and the sequence in big-endian order.
 
 #include <cstdint>
 #include <filesystem>

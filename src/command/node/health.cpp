@@ -14,7 +14,7 @@
 #include "base/encoding.hpp"
 #include "cli/json.hpp"
 #include "command/command.hpp"
-#include "command/shared/health_words.hpp"
+#include "command/shared/health_text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
@@ -112,7 +112,7 @@ void hear(Patient& patient, base::Duration left) {
 std::string lines_of(const Terminal& terminal, const Patient& patient) {
     const object said =
         patient.trouble ? object{{"state", "unknown"}, {"text", patient.trouble->message}} : patient.answer;
-    return patient.name + ": " + health_words(terminal, said) + "\n" + issue_lines(terminal, said);
+    return patient.name + ": " + health_text(terminal, said) + "\n" + issue_lines(terminal, said);
 }
 
 object object_of(const Patient& patient) {

@@ -21,8 +21,8 @@
 #include "cli/json.hpp"
 #include "command/command.hpp"
 #include "command/node/fabric_view.hpp"
-#include "command/shared/event_words.hpp"
-#include "command/shared/health_words.hpp"
+#include "command/shared/event_text.hpp"
+#include "command/shared/health_text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/node_view.hpp"
 #include "command/shared/numbers.hpp"
@@ -210,7 +210,7 @@ private:
             runtime_, node.data_dir,
             io::NodeFollower::Handlers{[state] { state(Observer::State::open); },
                                        [this, &observer](const object& event) { take(observer.node, event); },
-                                       [](io::NodeFollower::Question, std::string_view) {},
+                                       [](io::NodeFollower::Query, std::string_view) {},
                                        [state](const base::Error&) { state(Observer::State::lost); }});
     }
 
@@ -273,7 +273,7 @@ private:
             object out = event;
             out["source"] = cli::json_text(from.name);
             line = cli::json_line(out);
-        } else if (const std::string words = node_event_words(event, [this](const auto& of) { return name_of(of); });
+        } else if (const std::string words = node_event_text(event, [this](const auto& of) { return name_of(of); });
                    !words.empty()) {
             const std::string at = clock_text(integer_in(event, "unix_ms") * 1000);
             line = at + "  " + from.name + "  " + words + (form_ == Form::table ? "" : "\n");

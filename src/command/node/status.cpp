@@ -6,7 +6,7 @@
 
 #include "cli/json.hpp"
 #include "command/command.hpp"
-#include "command/shared/health_words.hpp"
+#include "command/shared/health_text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
@@ -80,7 +80,7 @@ std::string status_text(const object& answer) {
     out += field(terminal, "directory", std::to_string(number_in(answer, "directory_size")) + " nodes");
     const object* said = object_in(answer, "health");
     const object health = said != nullptr ? *said : object();
-    out += field(terminal, "health", health_words(terminal, health)) + issue_lines(terminal, health);
+    out += field(terminal, "health", health_text(terminal, health)) + issue_lines(terminal, health);
     return out + neighbors_table(terminal, answer) + ledger_table(terminal, answer);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// The file that says who may use a relay. Each line is the public key of a node, or "token WORD": a word that a client
-// brings. Empty lines and what follows a # are ignored.
+// The access list of a relay. Each line of the file is the public key of a node, or "token SECRET" for clients that
+// present this token. Empty lines and comments after # are ignored.
 
 #include <cstddef>
 #include <filesystem>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node says of a load that it runs (docs/control-socket.md, `produce`), read and shown.
+// Reads and prints a node's reports about a load that it generates (`produce` in docs/control-socket.md).
 
 #include <cstdint>
 #include <filesystem>

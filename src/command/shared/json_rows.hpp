@@ -1,6 +1,7 @@
 #pragma once
 
-// Members of an answer, for people: what is missing or of another kind is empty, zero or "-".
+// Reads members of a JSON answer for display. A member that is missing or has another type is read as empty, zero or
+// "-".
 
 #include <cstdint>
 #include <string>

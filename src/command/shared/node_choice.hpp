@@ -1,14 +1,14 @@
 #pragma once
 
-// Which running node of this machine a command asks.
+// Chooses the local node that a command asks.
 //
 // Rules
-//  1. A name fits a node by its name, its id, its data directory, its mesh ("mesh1") or its mesh and type
-//     ("mesh1.broker"). No name fits all; consoles, which only look, are then left out if anybody else runs.
-//  2. One that fits is taken. Of several, a command about one node (`status`) wants to be told which; a command that
-//     any node of the right mesh can do (`ping`, `send`) takes the first by name, of the mesh that it is about, and not
-//     the node itself that it is about. Others that would do as well stand in for one that is ill (query.hpp).
-//  3. An error says what to type, with the names of nodes that run.
+//  1. A selector matches a node by its name, id, data directory, mesh ("mesh1"), or mesh and type ("mesh1.broker").
+//     Without a selector all nodes match, but consoles only if no other node runs.
+//  2. If several match, a command about one node (`status`) asks the user to choose. A command that any node can
+//     perform (`ping`, `send`) takes the first by name that is in the target's mesh and is not the target. The other
+//     matches are fallbacks if that one is unhealthy (query.hpp).
+//  3. An error says what to type, and lists the running nodes.
 
 #include <cstdint>
 #include <string>

@@ -22,14 +22,14 @@ base::Result<IdSet> decode_ids(std::string_view line, std::string_view list) {
 
 NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::function<void()> changed)
     : changed_(std::move(changed)),
-      follower_(runtime, std::move(data_dir),
-                {[this] {
-                     follower_.ask(Question::status);
-                     follower_.ask(Question::directory);
-                 },
-                 [this](const boost::json::object& event) { on_event(event); },
-                 [this](Question question, std::string_view line) { on_answer(question, line); },
-                 [](const base::Error&) {}}) {}
+      follower_(
+          runtime, std::move(data_dir),
+          {[this] {
+               follower_.ask(Query::status);
+               follower_.ask(Query::directory);
+           },
+           [this](const boost::json::object& event) { on_event(event); },
+           [this](Query question, std::string_view line) { on_answer(question, line); }, [](const base::Error&) {}}) {}
 
 // A refreshed digest ("updated") changes nothing of what is shown here, and asking for each would keep an idle node
 // busy.
@@ -41,12 +41,12 @@ void NodeView::on_event(const boost::json::object& event) {
     else if (kind == "neighbor_down")
         neighbors_.erase(id);
     else if (kind == "joined" || kind == "left" || kind == "died" || kind == "stale")
-        follower_.ask(Question::directory);
+        follower_.ask(Query::directory);
 }
 
-void NodeView::on_answer(Question question, std::string_view line) {
-    auto ids = decode_ids(line, question == Question::directory ? "nodes" : "neighbors");
-    if (ids && question == Question::directory)
+void NodeView::on_answer(Query question, std::string_view line) {
+    auto ids = decode_ids(line, question == Query::directory ? "nodes" : "neighbors");
+    if (ids && question == Query::directory)
         directory_ = std::move(*ids);
     else if (ids)
         neighbors_ = std::move(*ids);

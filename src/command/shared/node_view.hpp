@@ -1,8 +1,8 @@
 #pragma once
 
-// One node's own view of its mesh, followed through its control socket (io/control/node_follower.hpp): its watch says
-// that a node came or went, an `ls` then says who is there now. Its overlay neighbours come from one `status`, and from
-// the watch's events since then.
+// Follows one node's view of its mesh through its control socket (io/control/node_follower.hpp). After an event about a
+// member, it fetches the directory with `ls`. It reads the neighbours once with `status`, and then updates them from
+// events.
 
 #include <filesystem>
 #include <functional>
@@ -33,10 +33,10 @@ public:
     [[nodiscard]] const IdSet& neighbors() const { return neighbors_; }
 
 private:
-    using Question = io::NodeFollower::Question;
+    using Query = io::NodeFollower::Query;
 
     void on_event(const boost::json::object& event);
-    void on_answer(Question question, std::string_view line);
+    void on_answer(Query question, std::string_view line);
 
     std::function<void()> changed_;
     std::optional<IdSet> directory_;

@@ -1,6 +1,6 @@
 #pragma once
 
-// Figures as people read them: numbers, amounts, times.
+// Formats counts, sizes and durations for people.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Asking a running node, or the supervisor of `grapevine up`: which one is meant, and its answer.
+// Sends a request to a running node or to the supervisor of `grapevine up`, and returns the answer.
 
 #include <cstdint>
 #include <functional>
@@ -106,7 +106,7 @@ base::Result<std::string> read_stdin(std::size_t bytes_max);
 inline constexpr std::size_t kPayloadMax = wire::kDeliverPayloadMax;
 base::Result<std::string> payload_at(const cli::Parsed& parsed, std::size_t position, std::string_view what);
 
-// How what was asked or sent for a name can end, in words and as an exit code.
+// How what was asked or sent for a name can end, as text and as an exit code.
 struct Ending {
     std::string_view name;
     std::string_view words;

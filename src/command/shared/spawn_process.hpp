@@ -1,6 +1,6 @@
 #pragma once
 
-// fork and exec of a child that dies with its parent, and reading what it has said so far.
+// Starts a child process that dies with its parent, and reads its output.
 
 #include <unistd.h>
 

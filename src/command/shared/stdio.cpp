@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include "base/encoding.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 
 namespace grapevine::apps {
 namespace {

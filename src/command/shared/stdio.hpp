@@ -1,10 +1,9 @@
 #pragma once
 
-// Standard input and output on the event loop, with back-pressure in both directions: nothing is read while the
-// consumer is paused, and what a slow reader has not taken yet is bounded by whoever looks at pending().
+// Standard input and output on the event loop, with back-pressure. Nothing is read while the consumer is paused. The
+// producer looks at pending() to bound the output that a slow reader has not taken.
 //
-// The modes of the descriptors stay as they are, since a terminal's is shared with the shell
-// (io/log/stream_writer.hpp).
+// The modes of the descriptors are not changed, because a terminal is shared with the shell (io/log/stream_writer.hpp).
 
 #include <cstddef>
 #include <functional>

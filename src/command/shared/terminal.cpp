@@ -7,7 +7,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 
 namespace grapevine::apps {
 namespace {

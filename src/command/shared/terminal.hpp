@@ -1,6 +1,6 @@
 #pragma once
 
-// What the tables need to know of the terminal, and how they write into it.
+// The properties of the terminal, and printing of tables to it.
 
 #include <cstddef>
 #include <optional>

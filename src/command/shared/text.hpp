@@ -1,14 +1,14 @@
 #pragma once
 
-// Text on a terminal: what it may hold, how wide it is, and how it is cut and filled. Names and reasons come from other
-// nodes: whatever they hold, they take the columns that are counted here and do nothing else to a terminal.
+// Sanitizes, measures, truncates and pads text for a terminal. Names and reasons come from other nodes, so they must
+// not be able to control the terminal or break the layout.
 //
 // Rules
 //  1. Control characters (C0, DEL, C1), line and paragraph separators, direction marks and other invisible characters
 //     are shown as U+FFFD, and so are bytes that are no UTF-8.
-//  2. At most kMarksMax combining marks follow a character; more are left out, since they reach into other lines.
-//  3. A width is what the C library's C.UTF-8 says of a character, whatever the locale of the process. Our own colour
-//     codes take no columns.
+//  2. At most kMarksMax combining marks follow a character. More would reach into other lines, and are dropped.
+//  3. Widths are those of the C library's locale C.UTF-8, whatever the locale of the process. Our own colour codes have
+//     no width.
 
 #include <cstddef>
 #include <cstdint>

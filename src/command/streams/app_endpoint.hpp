@@ -1,8 +1,7 @@
 #pragma once
 
-// What `listen` and `connect` share: an endpoint on the event loop whose received bytes are credited to the peer only
-// once they have been passed on, which the public library's callbacks do not offer. So neither command ever buffers
-// more than one flow-control window a stream.
+// The endpoint behind `listen` and `connect`. It gives the peer flow-control credit only for bytes that were passed on,
+// which the public API does not offer. So neither command buffers more than one window per stream.
 
 #include <memory>
 #include <string>

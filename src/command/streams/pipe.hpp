@@ -1,7 +1,7 @@
 #pragma once
 
-// Standard input and output joined to a stream, with back-pressure both ways: input is read only while the stream takes
-// it, and the peer gets credit only for what the reader of standard output has taken.
+// Connects standard input and output to a stream, with back-pressure in both directions. Input is read only while the
+// stream accepts it, and the peer gets credit only for what the reader of standard output has taken.
 
 #include <optional>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The collector: receives OTLP/HTTP, keeps it in a bounded store, and answers questions about it.
+// The collector receives OTLP/HTTP, keeps it in a bounded store, and answers queries about it.
 
 #include <cstdint>
 #include <filesystem>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Which collectors of this user run on this machine.
+// The registry of this user's collectors on this machine.
 
 #include <cstdint>
 #include <string>

@@ -175,7 +175,7 @@ TEST_F(CollectorTest, IsFoundWhileItRuns) {
     ASSERT_TRUE(registry);
     ASSERT_EQ(registry->list().size(), 1U);
     EXPECT_EQ(registry->list().front(), collector_->record());
-    // One that is gone without a word is not believed, and its file goes.
+    // One that is gone silently is not believed, and its file goes.
     CollectorRecord gone = collector_->record();
     gone.pid = 1;
     ASSERT_TRUE(registry->add(gone));

@@ -1,13 +1,13 @@
 #pragma once
 
-// Figures as OpenMetrics text (OpenMetrics 1.0, "Text format"), which Prometheus reads.
+// Writes metrics in the OpenMetrics 1.0 text format, which Prometheus reads.
 //
 // Rules
-//  1. A family (all samples of one name) stands together and once, in whatever order its samples are added.
-//  2. What would make the text invalid is left out and counted: a name that another family has taken, also with one of
-//     its suffixes ("_total"), a second sample with the same labels, a histogram whose buckets do not fit its bounds.
-//  3. Names are made valid: what they must not hold becomes "_". Values of labels are escaped.
-//  4. There are at most kSamplesMax samples; a histogram is one.
+//  1. The samples of a family (one name) are written together, in whatever order they were added.
+//  2. Anything that would make the text invalid is left out and counted: a name that collides with another family or
+//     its suffixes ("_total"), a duplicate set of labels, or a histogram whose buckets do not match its bounds.
+//  3. Invalid characters in names become "_". Label values are escaped.
+//  4. There are at most kSamplesMax samples. A histogram counts as one.
 
 #include <cstdint>
 #include <map>

@@ -1,6 +1,6 @@
 #pragma once
 
-// A strict reader of OpenMetrics text, for tests: what Prometheus, or the standard, would refuse.
+// A strict parser of OpenMetrics text, for tests. It refuses what Prometheus or the standard would refuse.
 
 #include <string>
 #include <string_view>

@@ -1,9 +1,9 @@
 #pragma once
 
-// What the store answers, as the JSON objects of docs/collector.md. Nothing is changed. Every query ends within
-// kTimeMax (busy otherwise) and gives at most kRowsMax rows.
+// The read-only queries of the store, with the JSON results of docs/collector.md. A query returns at most kRowsMax
+// rows, and fails as busy after kTimeMax.
 //
-// Times are microseconds since the epoch, durations and offsets nanoseconds: both are exact in JSON's numbers.
+// Times are microseconds since the epoch, and durations and offsets are nanoseconds. Both are exact as JSON numbers.
 
 #include <chrono>
 #include <cstdint>

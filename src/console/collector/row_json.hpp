@@ -1,6 +1,6 @@
 #pragma once
 
-// Attributes as the JSON that the store keeps, and bytes as the store keeps ids.
+// Converts attributes and ids to the forms in which the store keeps them.
 
 #include <cstddef>
 #include <string>

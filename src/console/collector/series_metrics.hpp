@@ -1,8 +1,8 @@
 #pragma once
 
-// What nodes export as OTLP metrics, as the store has it, for Prometheus: the newest point of every series that came
-// within kSeriesFresh. `mesh.peers` becomes mesh_peers; a counter ends with _total. Labels are `mesh`, `type` (the
-// service's name), `node`, `id` (the service's instance) and the point's own attributes.
+// Exposes the OTLP metrics in the store to Prometheus: the newest point of each series that was updated within
+// kSeriesFresh. `mesh.peers` becomes mesh_peers, and the name of a counter ends with _total. The labels are `mesh`,
+// `type` (the service name), `node`, `id` (the service instance) and the point's own attributes.
 
 #include "base/result.hpp"
 #include "base/time.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-// SQLite as far as the store needs it: one connection, cached statements, values only as bound parameters.
+// A thin wrapper of SQLite: one connection, cached statements, and values only as bound parameters.
 
 #include <cstdint>
 #include <functional>

@@ -1,18 +1,19 @@
 #pragma once
 
-// What the collector keeps: one SQLite file, bounded by size and by age, for one process at a time.
+// The collector's storage: one SQLite file, limited by size and age, and used by one process at a time.
 //
 // Rules
-//  1. A request is one transaction: what was answered as stored is in the file, and of a refused request nothing is.
-//  2. Nothing in a row is trusted: values are bound, never part of a statement; text is made valid UTF-8; times are
-//     clamped to what SQLite can hold; attributes beyond their bytes are left out and counted.
-//  3. The oldest goes first, by when it came here (senders' clocks are not believed): at 90 % of bytes_max down to
-//     80 %, and everything older than age_max. Traces go whole. What goes is counted.
-//  4. The file itself never grows beyond bytes_max (SQLite's page limit; the write-ahead log has 4 MiB on top), and
-//     shrinks again after a burst. When it is full, or its disk is, room is made once and the request tried again;
-//     then it is refused (exhausted) and counted.
-//  5. Every table has a limit of its own; at the limit what came last seen longest ago goes, or the item is refused.
-//  6. A point that says the same as the one before is kept once in kSamePointEvery: an idle counter costs little.
+//  1. Each request is one transaction, so it is stored entirely or not at all.
+//  2. Rows are untrusted. Values are bound as parameters, text is made valid UTF-8, times are clamped to SQLite's
+//     range, and oversized attributes are dropped and counted.
+//  3. Data is evicted in the order of arrival, because the clocks of senders are not trusted. Eviction runs from 90 %
+//     of bytes_max down to 80 %, and removes everything older than age_max. Traces are evicted whole, and evictions are
+//     counted.
+//  4. The file never exceeds bytes_max, plus 4 MiB for the write-ahead log, and shrinks after a burst. If the file or
+//     the disk is full, the store evicts and retries once. Then it refuses the request as exhausted, and counts that.
+//  5. Each table has its own limit too. At the limit, the least recently seen item is evicted, or the new one is
+//     refused.
+//  6. A point that equals the previous one is stored only once in kSamePointEvery, so an idle counter costs little.
 //
 // The store reads no clock: every method takes `now`.
 
@@ -69,7 +70,7 @@ public:
     static constexpr std::size_t kResourceAttributesBytesMax = 8U * 1024U;  // Of a resource.
     static constexpr std::size_t kSeriesAttributesBytesMax = 2U * 1024U;
     static constexpr std::size_t kEventBytesMax = 4096;     // Of an event's text.
-    static constexpr std::size_t kEventsLookedAt = 20'000;  // Of one question.
+    static constexpr std::size_t kEventsLookedAt = 20'000;  // Of one query.
     static constexpr base::Duration kSamePointEvery = std::chrono::seconds(60);
     static constexpr base::Duration kCheckMax = std::chrono::seconds(1);  // Looking for damage, when it is opened.
 

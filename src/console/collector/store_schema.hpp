@@ -1,16 +1,16 @@
 #pragma once
 
-// The tables of the store and their version.
+// The tables of the store, and the version of the schema.
 //
-// traces       one row a trace, kept up to date with its spans: what a list shows needs no look at them.
-// spans        unique by trace and span id, so that a batch that is sent twice counts once.
-// span_names   each name once, with when it came last.
-// resources    who speaks; unique by the digest of their attributes.
-// logs         in the order they came.
-// series       one row a metric, resource and set of attributes, with the newest point in full.
-// points       the history of a series: value and count.
+//   traces       one row per trace, updated with its spans, so that a list need not read them
+//   spans        unique by trace id and span id, so that a repeated batch counts once
+//   span_names   each name once, with the time it was last seen
+//   resources    the senders, unique by the hash of their attributes
+//   logs         in the order of arrival
+//   series       one row per metric, resource and set of attributes, with its newest point
+//   points       the history of a series: value and count
 //
-// Ids are never used again (AUTOINCREMENT), so that a row that outlives what it refers to refers to nothing.
+// Ids are never reused (AUTOINCREMENT), so a dangling reference cannot point to the wrong row.
 
 #include "base/result.hpp"
 #include "console/collector/sqlite.hpp"

@@ -1,13 +1,13 @@
 #pragma once
 
-// What happened, newest last: a ring of the last hour.
+// A ring buffer of the events of the last hour.
 //
 // Rules
-//  1. Bounded by kAge and kEventsMax; the oldest goes and is counted. Sequence numbers rise and are never used twice,
-//     also over a restart, since adopt() goes on where the store ended.
-//  2. Many nodes tell of one event. The first that tells makes it; the same again within kSameFor is the same event,
-//     unless its contrary came in between (a node that died has joined anew). What is remembered for that is bounded by
-//     kRememberedMax; beyond, the oldest is forgotten, and an event may be told twice.
+//  1. It is bounded by kAge and kEventsMax; dropped events are counted. Sequence numbers increase and are never reused,
+//     even after a restart, because adopt() continues where the store ended.
+//  2. Many nodes report the same event. Reports within kSameFor are merged, unless the opposite event came in between,
+//     as when a dead node has rejoined. kRememberedMax events are remembered for this; beyond that, an event may appear
+//     twice.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,11 +1,9 @@
 #pragma once
 
-// Which alerts began and ended since the last look at a world.
+// Reports the alerts that began or ended since the last call.
 //
-// Rules
-//  1. An alert is told once when it has stood for kSteady, and once when it ends. One that is shorter is not told: what
-//     goes by itself needs nobody, and a run that is stopped as a whole looks like trouble for a moment.
-//  2. An alert whose words change goes on.
+// An alert is reported once when it has lasted kSteady, and once when it ends. Shorter ones are not reported, because
+// even an orderly shutdown looks like trouble for a moment. A change of its text does not make it a new alert.
 
 #include <cstdint>
 #include <deque>

@@ -1,13 +1,12 @@
 #pragma once
 
-// A table whose changes can be told since any version that is still kept: what the world is made of.
+// A versioned table that can list its changes since a given version. The console's state consists of such tables.
 //
 // Rules
-//  1. Versions rise over all tables of a world; whoever changes a row gives it the next one. A row is in the order of
-//     changes once, at its newest: what changed since a version costs as much as has changed, however long ago it was.
-//  2. Rows that went are remembered, the newest kGoneMax; a version before the oldest that was forgotten is not
-//     reached any more, and its owner must ask for everything.
-//  3. Rows are kept in the order of their keys.
+//  1. All tables of a world share one increasing version, and each change of a row takes the next. Only a row's newest
+//     change is kept, so listing the changes costs as much as there are changed rows.
+//  2. The last kGoneMax deletions are remembered. A caller whose version is older than that must fetch everything.
+//  3. Rows are ordered by key.
 
 #include <cstddef>
 #include <cstdint>

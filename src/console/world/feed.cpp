@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "console/world/node_words.hpp"
+#include "console/world/node_replies.hpp"
 #include "io/control/json.hpp"
 #include "io/files/data_dir.hpp"
 
@@ -121,10 +121,10 @@ void Feed::follow(const Id& id, io::NodeRecord record) {
     node.record = std::move(record);
     node.follower = std::make_unique<io::NodeFollower>(
         runtime_, directory,
-        io::NodeFollower::Handlers{
-            [this, id] { on_opened(id); }, [this, id](const boost::json::object& event) { on_event(id, event); },
-            [this, id](Question question, std::string_view line) { on_answer(id, question, line); },
-            [this, id](const base::Error& error) { on_lost(id, error); }},
+        io::NodeFollower::Handlers{[this, id] { on_opened(id); },
+                                   [this, id](const boost::json::object& event) { on_event(id, event); },
+                                   [this, id](Query question, std::string_view line) { on_answer(id, question, line); },
+                                   [this, id](const base::Error& error) { on_lost(id, error); }},
         kRetryMax);
 }
 
@@ -132,8 +132,8 @@ void Feed::on_opened(const Id& id) {
     Node& node = nodes_.at(id);
     forget_unheard(node);
     world_.on_viewer(id, node.record.mesh, moment());
-    node.follower->ask(Question::status);
-    node.follower->ask(Question::directory);
+    node.follower->ask(Query::status);
+    node.follower->ask(Query::directory);
     tell_source(node.record.mesh);
     tell_start();
     changed_();
@@ -145,22 +145,22 @@ void Feed::on_event(const Id& id, const boost::json::object& object) {
     const bool speaks = speaker(node.record.mesh) == id;
     if (!event) {
         if (is_issue(object))
-            node.follower->ask(Question::status);
+            node.follower->ask(Query::status);
         else if (speaks)  // "updated", most of all.
-            node.follower->ask_later(Question::directory, looked() ? kRowsEvery : kRowsIdle);
+            node.follower->ask_later(Query::directory, looked() ? kRowsEvery : kRowsIdle);
         return;
     }
     world_.on_event(id, *event, moment());
-    if (node.follower->is_asking(Question::directory))
-        node.follower->ask(Question::directory);  // The answer may be older than this.
+    if (node.follower->is_asking(Query::directory))
+        node.follower->ask(Query::directory);  // The answer may be older than this.
     if (event->kind == MeshEvent::Kind::neighbor_up || event->kind == MeshEvent::Kind::neighbor_down)
-        node.follower->ask(Question::status);
-    if (speaks && event->kind == MeshEvent::Kind::joined) node.follower->ask_later(Question::directory, kRowsSoon);
+        node.follower->ask(Query::status);
+    if (speaks && event->kind == MeshEvent::Kind::joined) node.follower->ask_later(Query::directory, kRowsSoon);
     changed_();
 }
 
-void Feed::on_answer(const Id& id, Question question, std::string_view line) {
-    if (question == Question::directory) {
+void Feed::on_answer(const Id& id, Query question, std::string_view line) {
+    if (question == Query::directory) {
         if (const auto rows = decode_directory(line, runtime_.now())) world_.on_directory(id, *rows, moment());
     } else if (const auto neighbors = decode_neighbors(line)) {
         world_.on_neighbors(id, *neighbors, moment());
@@ -178,7 +178,7 @@ void Feed::on_lost(const Id& id, const base::Error&) {
     const std::string mesh = node.record.mesh;
     world_.on_viewer_lost(id, WorldInput::Loss::silent, moment());
     scan_soon();
-    if (const auto next = speaker(mesh)) nodes_.at(*next).follower->ask(Question::directory);
+    if (const auto next = speaker(mesh)) nodes_.at(*next).follower->ask(Query::directory);
     tell_source(mesh);
     tell_start();
     changed_();
@@ -252,9 +252,9 @@ void Feed::attend() {
 void Feed::refresh() {
     std::set<std::string> asked;
     for (const auto& [id, node] : nodes_) {
-        if (looked()) node.follower->ask(Question::status);
+        if (looked()) node.follower->ask(Query::status);
         if (asked.insert(node.record.mesh).second) {
-            if (const auto speaks = speaker(node.record.mesh)) nodes_.at(*speaks).follower->ask(Question::directory);
+            if (const auto speaks = speaker(node.record.mesh)) nodes_.at(*speaks).follower->ask(Query::directory);
         }
     }
     const base::Duration every = looked() ? kRefreshEvery : kRowsIdle;

@@ -1,18 +1,18 @@
 #pragma once
 
-// What real nodes say, into the world: every node of this user that runs on this machine is found in the registry
-// (io/control/node_registry.hpp, watched by inotify) and followed through its control socket.
+// Feeds the state of the local nodes into the world. It finds this user's nodes in the registry
+// (io/control/node_registry.hpp, watched with inotify), and follows each through its control socket.
 //
 // Rules
-//  1. Each follower's own events change its own directory in the world; whole rows come from one node a mesh, the
-//     speaker: the console's own node, else a gateway, else who opened first. It is asked when something changed, at
-//     most every kRowsEvery, and every kRowsIdle while nobody looks. Nodes tell no event of digests that only refresh
-//     a load: they are asked for every kRefreshEvery, or kRowsIdle.
-//  2. Whether links are eager, and what is wrong with a node, is said by `status`: it is asked when a link or an issue
-//     comes or goes, and every kRefreshEvery while somebody looks.
-//  3. A node that does not answer is not heard any more (its directory counts no longer), and is tried again; after
-//     kUnheardAfter it is a source that is down, since nobody knows how it is. One whose process is gone is ended.
-//  4. At most kNodesMax followers; those beyond are counted, and the source says so.
+//  1. A node's events update its own directory in the world. The full rows of a mesh come from one node, the *speaker*:
+//     the console's own node, or else a gateway, or else the first that connected. After a change it is asked at most
+//     every kRowsEvery. Changes of load cause no event, so it is also asked every kRefreshEvery. While no page is open,
+//     both intervals are kRowsIdle.
+//  2. `status` tells which links are eager and which health issues a node has. It is asked when a link or an issue
+//     comes or goes, and every kRefreshEvery while a page is open.
+//  3. The directory of a node that does not answer is ignored, and the node is tried again. After kUnheardAfter it is
+//     shown as a source that is down. If its process is gone, it is shown as ended.
+//  4. At most kNodesMax nodes are followed. The source reports how many more there are.
 
 #include <cstdint>
 #include <filesystem>
@@ -71,14 +71,14 @@ private:
         bool unheard = false;                    // That was told.
     };
     using Id = base::EndpointId;
-    using Question = io::NodeFollower::Question;
+    using Query = io::NodeFollower::Query;
 
     void scan_soon();
     void scan();
     void follow(const Id& id, io::NodeRecord record);
     void on_opened(const Id& id);
     void on_event(const Id& id, const boost::json::object& event);
-    void on_answer(const Id& id, Question question, std::string_view line);
+    void on_answer(const Id& id, Query question, std::string_view line);
     void on_lost(const Id& id, const base::Error& error);
     void tell_unheard(Node& node);
     void tell_start();

@@ -1,18 +1,16 @@
 #pragma once
 
-// The world's changes to browsers, by server-sent events (HTML Living Standard, "Server-sent events"). Sans-IO: what is
-// to be sent comes as effects.
+// Streams the changes of the world to browsers as server-sent events (HTML Living Standard, "Server-sent events"). It
+// is sans-IO: the output is a list of effects.
 //
 // Rules
-//  1. A browser names the version that it has; it gets what changed since, and then each change. One whose version is
-//     not reached any more gets `reset` and the changes from now on: it asks for the whole world and goes on.
-//  2. Changes are gathered for kEvery, so that a burst costs one event. All browsers that want the overlay get the same
-//     bytes, and so do all that do not.
-//  3. `id:` is the version, so that Last-Event-ID goes on where the connection broke. What is not of the world's rows
-//     (timeline, messages, experiments) begins with the connection: the page asks for what was before.
-//  4. A delta over kDeltaMax becomes a `reset`.
-//  5. A `beat` goes every kAlive, whatever else goes: a page that hears none for a while knows that it shows what is
-//     old.
+//  1. A browser names its version, and gets all changes since. If that version is too old, it gets `reset` and fetches
+//     the whole world again.
+//  2. Changes are batched for kEvery. Each batch is encoded twice at most: with the overlay's links and without.
+//  3. `id:` is the version, so Last-Event-ID resumes a broken connection. The timeline, messages and experiments are
+//     not resumed; the page fetches their past itself.
+//  4. A delta larger than kDeltaMax becomes a `reset`.
+//  5. A `beat` is sent every kAlive, so a page can tell when its data is stale.
 
 #include <cstdint>
 #include <functional>

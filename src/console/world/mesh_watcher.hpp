@@ -1,7 +1,6 @@
 #pragma once
 
-// Who watches meshes of which no node runs here: the console's own node (src/tools/console/), or a
-// test's stand-in.
+// The interface for watching meshes that have no local node. The console's own node implements it (src/tools/console/).
 
 #include <functional>
 #include <optional>

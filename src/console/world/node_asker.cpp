@@ -8,14 +8,14 @@
 
 namespace grapevine::console {
 
-base::Status NodeAsker::ask(const std::vector<Question>& questions, Done done) {
-    if (jobs_.size() >= kAsksMax || questions.size() > kQuestionsMax)
+base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
+    if (jobs_.size() >= kAsksMax || questions.size() > kQueriesMax)
         return base::fail(base::ErrorCode::busy, "too much is asked at once");
     const std::uint64_t id = next_++;
     Job& job = jobs_[id];
     job.done = std::move(done);
     job.open = questions.size();
-    for (const Question& question : questions) {
+    for (const Query& question : questions) {
         const auto finish = [this, id, member = question.member](const base::Result<std::string>& line) {
             finish_one(id, member, line);
         };

@@ -1,10 +1,10 @@
 #pragma once
 
-// Several questions to control sockets of nodes that run here, answered together: a node's page asks the node for its
-// `status`, `ledger` and `network`, and another one `why` it is as it is. What is not answered in time, or
-// with an error, is null.
+// Sends several requests to the control sockets of local nodes, and returns the answers together. For example, a node's
+// page needs its `status`, `ledger` and `network`, and another node's `why`. The answer to a request that fails or
+// times out is null.
 //
-// At most kAsksMax such lists at a time, kQuestionsMax things each; beyond, the answer is busy.
+// At most kAsksMax batches of kQueriesMax requests are in flight; more fail as busy.
 
 #include <cstdint>
 #include <filesystem>
@@ -28,9 +28,9 @@ class NodeAsker {
 public:
     static constexpr base::Duration kDeadline = std::chrono::seconds(3);
     static constexpr std::size_t kAsksMax = 32;
-    static constexpr std::size_t kQuestionsMax = 4;
+    static constexpr std::size_t kQueriesMax = 4;
 
-    struct Question {
+    struct Query {
         std::string member;   // Of the answer.
         std::string request;  // The line.
         std::filesystem::path data_dir;
@@ -44,7 +44,7 @@ public:
     NodeAsker& operator=(const NodeAsker&) = delete;
 
     // `done` follows in a later turn, once. Error: busy; it is not called then.
-    base::Status ask(const std::vector<Question>& questions, Done done);
+    base::Status ask(const std::vector<Query>& questions, Done done);
 
 private:
     struct Job {
@@ -56,7 +56,7 @@ private:
     void finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line);
 
     io::Runtime& runtime_;
-    io::ConnectionRoom room_{kAsksMax * kQuestionsMax};
+    io::ConnectionRoom room_{kAsksMax * kQueriesMax};
     std::map<std::uint64_t, Job> jobs_;
     std::uint64_t next_ = 1;
 };

@@ -1,9 +1,9 @@
 #pragma once
 
-// The world as it was: what each change replaced, so that a moment of the last hour can be had by undoing what came
-// after it. What changes all the time (loads, ages) is not kept.
+// An undo log of the world, from which any moment of the last hour can be reconstructed. Values that change all the
+// time, such as loads and ages, are not kept.
 //
-// Bounds: kAge, kRecordsMax; the oldest goes. since() is the earliest moment that can be had whole.
+// It is bounded by kAge and kRecordsMax. since() returns the earliest moment that can be reconstructed.
 
 #include <cstddef>
 #include <cstdint>

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
-#include "console/world/node_words.hpp"
+#include "console/world/node_replies.hpp"
 #include "telemetry/catalogue.hpp"
 #include "telemetry/metric_catalogue.hpp"
 

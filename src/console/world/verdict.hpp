@@ -1,14 +1,14 @@
 #pragma once
 
-// What is wrong with a node, and what all of it comes to: decided here alone, so that the pages, `grapevine top`,
-// /metrics and the commands of alerts say the same at the same moment.
+// Decides what is wrong with each node and with the fabric as a whole. The pages, `grapevine top`, /metrics and alert
+// commands all use this, so they agree.
 //
 // Rules
-//  1. What is wrong with a node is one thing, the worst: by the directory's word, the supervisor's and its budgets.
-//  2. The fabric is as bad as its worst alert that no operator has seen. All is well only if something is known,
-//     the health of every member is known, and there is no other alert; a source that is down, a mesh of
-//     which nothing is known and a split are alerts.
-//  3. One sentence names the offender; of several nodes that are down, the first ones.
+//  1. A node has one status: the worst of what the directories, the supervisor and its budgets show.
+//  2. The fabric is as bad as its worst unacknowledged alert. It is well only if something is known, the health of
+//     every member is known, and there is no other alert. A source that is down, an unknown mesh and a partition are
+//     alerts.
+//  3. The summary is one sentence that names the offender, or the first few.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,14 +1,13 @@
 #pragma once
 
-// Other meshes, into the world: each of the fabric of which no node runs on this machine is watched through one gateway
-// of it (mesh_watcher.hpp).
+// Feeds remote meshes into the world. Each mesh without a local node is watched through one of its gateways
+// (mesh_watcher.hpp).
 //
 // Rules
-//  1. A mesh with nodes here is told by them (feed.hpp), and is not watched.
-//  2. The gateway that tells is the mesh's viewer and the source of its rows; when another one has told all it knows,
-//     it takes that place. While one is looked for, what was known stands; when none is found the viewer is lost, so
-//     that all that hangs on it is unknown.
-//  3. Whole rows are taken when something changed, at most every kRowsEvery, and every kRowsIdle while nobody looks.
+//  1. A mesh with local nodes is read from them (feed.hpp), and not watched.
+//  2. The gateway is the source of the mesh's rows. A new gateway replaces it once it has sent its whole directory. The
+//     rows stay while a gateway is sought, and become unknown if none is found.
+//  3. After a change, the rows are read at most every kRowsEvery, or every kRowsIdle while no page is open.
 
 #include <functional>
 #include <map>

@@ -95,7 +95,7 @@ void World::on_viewer(base::EndpointId viewer, const std::string& mesh, const Mo
 void World::on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) {
     if (loss != Loss::silent && infos_.contains(viewer)) {
         set_process(viewer, ProcessState::ended, at);
-        infos_[viewer].word = loss == Loss::left ? Word::left : infos_[viewer].word;
+        infos_[viewer].removal = loss == Loss::left ? Removal::left : infos_[viewer].removal;
         refresh(viewer, at);
     }
     const auto it = views_.find(viewer);
@@ -136,7 +136,7 @@ void World::on_directory(base::EndpointId viewer, std::span<const DirectoryRow> 
             if (row.digest.mesh == view.mesh) refuse_node(at);
             continue;
         }
-        if (!before.contains(row.id)) infos_[row.id].word = Word::none;
+        if (!before.contains(row.id)) infos_[row.id].removal = Removal::none;
         learn(row, viewer, at);
         before.erase(row.id);
     }
@@ -157,7 +157,7 @@ void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Momen
         return;
     }
     if (added) {
-        infos_[row.id].word = Word::none;
+        infos_[row.id].removal = Removal::none;
         split_dirty_.emplace(it->second.mesh, at.now);
     }
     learn(row, viewer, at);
@@ -211,14 +211,14 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     }
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
-    if (held && (others_hold == 0 || others_hold * 2 < others) && info.word == Word::died) {
+    if (held && (others_hold == 0 || others_hold * 2 < others) && info.removal == Removal::died) {
         accusers = info.buried_by;  // It may hang, or be cut off.
         return NodeState::suspected;
     }
     if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
-    switch (info.word) {
-        case Word::died: return NodeState::dead;
-        case Word::left: return NodeState::left;
+    switch (info.removal) {
+        case Removal::died: return NodeState::dead;
+        case Removal::left: return NodeState::left;
         default: return NodeState::unknown;
     }
 }

@@ -1,27 +1,26 @@
 #pragma once
 
-// The state that the console shows, sans-IO: rows with versions, the timeline, samples of messages, alerts.
+// The *world* is the state that the console shows: versioned rows of nodes, links and meshes, the timeline, samples of
+// messages, and alerts. It is sans-IO.
 //
 // Rules
-//  1. What a node says of itself (its newest digest, the larger sequence) makes its row; whether it is a member is what
-//     directories say: it is one as long as one of its mesh that is known here holds it; suspected if one of them has
-//     accusers of it, or if most of the others say that it died; dead, left or unknown by the last word of those that
-//     dropped it.
-//  2. A mesh of which no directory is known is unknown, and so is every node of it that was not dead or gone before.
-//  3. A link is what its ends say: a node that can be asked by its own table of neighbours, any other by its digest,
-//     one whose process ended nothing. It is drawn while both ends are drawn, and said_by tells who says it. Eagerness
-//     is known if both can be asked, the path if one can. A link is relayed if either end says so.
-//  4. Alerts are derived and go with their cause. An end that an operator asked for is no more than information.
-//     Directories of one mesh that disagree for kSplitAfter are a split: shorter ones are changes under way.
-//  5. Everything is bounded: nodes (kNodesMax; more are left out, and an alert says so), links by neighbours a node
-//     (kNeighborsMax), flows of messages (kFlowsMax), samples (kSamplesMax, kSampleRate). A row of one that is gone
-//     goes after kGoneShown, of one of which nothing is known after kUnknownShown.
-//  6. The timeline says once a life that a node joined, when its first digest comes: newcomers tell of everybody whom
-//     they learn of. Of nodes that are older than this console it says nothing.
-//  7. Versions begin at `first`, so that one of another incarnation (which began earlier) is not mistaken for one of
-//     this.
-//  8. An idle node says no new digest. So the load of one that can be asked is what it answers; for kAnswerFresh, a
-//     digest of the same incarnation does not replace that.
+//  1. A node's row comes from its newest digest. The node is a member while any known directory of its mesh holds it.
+//     It is suspected if a directory has accusers of it, or if most others say that it died. Otherwise the last
+//     directory that dropped it decides whether it is dead, has left or is unknown.
+//  2. If no directory of a mesh is known, the mesh is unknown, and so are its nodes that were not dead or gone before.
+//  3. A link is reported by its ends (said_by): by the neighbour table of a node that can be asked, and by the digest
+//     of any other running node. It is drawn while both ends are. Its eagerness is known if both ends can be asked, and
+//     its path if one can. It is relayed if either end says so.
+//  4. Alerts are derived from the state, and end with their cause. A stop that an operator requested is only
+//     information. Directories of one mesh that disagree for kSplitAfter indicate a partition.
+//  5. The bounds are kNodesMax nodes (an alert reports more), kNeighborsMax links per node, kFlowsMax flows, and
+//     kSamplesMax samples at kSampleRate. The row of a departed node is removed after kGoneShown, and that of an
+//     unknown one after kUnknownShown.
+//  6. The timeline reports one join for each incarnation, at its first digest. It reports none for nodes that started
+//     before the console.
+//  7. Versions start at `first`, so that they differ from those of an earlier run of the console.
+//  8. An idle node sends no new digest, so the load of a node that can be asked comes from its answers. For
+//     kAnswerFresh, a digest of the same incarnation does not replace it.
 //  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
 //     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
 //     A kFlowStep in which all messages of one direction arrived clears the failures of that direction.
@@ -136,7 +135,7 @@ public:
 
 private:
     using Id = base::EndpointId;
-    enum class Word : std::uint8_t { none, died, left, other };
+    enum class Removal : std::uint8_t { none, died, left, other };
 
     enum class Seat : std::uint8_t { here, elsewhere };
 
@@ -156,7 +155,7 @@ private:
         Issues issues;
     };
     struct Info {
-        Word word = Word::none;
+        Removal removal = Removal::none;
         ProcessState process = ProcessState::none;
         base::TimePoint process_since{};
         bool supervised = false;
@@ -167,7 +166,7 @@ private:
         std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
         std::deque<LoadPoint> loads;
         std::optional<base::TimePoint> answered;  // With its load.
-        std::vector<Id> said;                     // Neighbours by its own word, sorted.
+        std::vector<Id> said;                     // Neighbours by its own report, sorted.
         std::uint64_t ended_with = 0;  // The sequence of its digest when its process ended: that one says nothing more.
         base::TimePoint since{};
     };

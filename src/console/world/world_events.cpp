@@ -74,7 +74,9 @@ void World::apply(const MeshEvent& event, View& view, const Moment& at) {
     if (goes(event.kind)) {
         if (view.members.erase(event.id) == 0) return;
         Info& info = infos_[event.id];
-        info.word = event.kind == Kind::died ? Word::died : event.kind == Kind::left ? Word::left : Word::other;
+        info.removal = event.kind == Kind::died   ? Removal::died
+                       : event.kind == Kind::left ? Removal::left
+                                                  : Removal::other;
         if (event.kind == Kind::died) info.buried_by = event.who;
         info.missed = at.now;
         split_dirty_.emplace(view.mesh, at.now);

@@ -1,6 +1,6 @@
 #pragma once
 
-// What fills the world. The feed calls it with what real nodes say, tests with what simulated ones would.
+// The inputs of the world. The feed calls them with data from real nodes, and tests with made-up data.
 
 #include <optional>
 #include <span>
@@ -25,13 +25,13 @@ struct NeighborFact {
     friend bool operator==(const NeighborFact&, const NeighborFact&) = default;
 };
 
-// What a node uses now, by its own word.
+// What a node uses now, by its own report.
 struct LoadFact {
     Load load;
     std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this incarnation.
 };
 
-// Something that is wrong with a node, by its own word (docs/health.md).
+// Something that is wrong with a node, by its own report (docs/health.md).
 struct IssueFact {
     std::string code;
     std::string subject;

@@ -1,7 +1,6 @@
 #pragma once
 
-// The world as the JSON of docs/design/0003-console.md ("The API"). Everything that nodes said about themselves is made
-// valid UTF-8 on its way out.
+// Encodes the world as the JSON of docs/design/0003-console.md ("The API"). All text from nodes is made valid UTF-8.
 
 #include <cstdint>
 #include <string>

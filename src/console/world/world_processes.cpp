@@ -33,8 +33,8 @@ void World::on_process(const ProcessFact& process, const Moment& at) {
     info.supervised = true;
     info.ended = process.state == ProcessState::ended ? process.text : std::string();
     info.end_was_asked = is_ending && process.asked;
-    if (process.state == ProcessState::starting && info.word == Word::left)
-        info.word = Word::none;  // It may fail to come back.
+    if (process.state == ProcessState::starting && info.removal == Removal::left)
+        info.removal = Removal::none;  // It may fail to come back.
     set_process(*id, process.state, at);
     show_unheard(*id, process, at);
     if (nodes_.find(*id) != nullptr) {

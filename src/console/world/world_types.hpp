@@ -1,7 +1,7 @@
 #pragma once
 
-// What the console shows, as values: the rows of nodes, links, meshes, sources and alerts, events and samples of
-// messages. docs/design/0003-console.md says what each member means.
+// The types of the console's state: rows of nodes, links, meshes, sources and alerts, events, and samples of messages.
+// docs/design/0003-console.md describes each member.
 
 #include <compare>
 #include <cstdint>
@@ -64,7 +64,7 @@ struct Digest {
     std::uint64_t messages_received = 0;
     base::TimePoint heard{};  // On the console's clock.
     KnownVia via = KnownVia::gossip;
-    base::EndpointId source{};  // Whose word it is.
+    base::EndpointId source{};  // Who reported it.
     friend bool operator==(const Digest&, const Digest&) = default;
 };
 
@@ -77,7 +77,7 @@ struct NodeRow {
     bool supervised = false;     // The supervisor has it: it can be ended, and started again once it has ended.
     std::string ended;           // How its process ended; empty while it runs, or where nobody knows.
     bool end_was_asked = false;  // By an operator.
-    std::vector<base::EndpointId> suspected_by;  // Of a dead one: whose word that is.
+    std::vector<base::EndpointId> suspected_by;  // Of a dead one: who declared it dead.
     std::size_t peers = 0;
     std::uint64_t since_unix_ms = 0;  // Of the state.
     friend bool operator==(const NodeRow&, const NodeRow&) = default;

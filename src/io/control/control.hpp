@@ -1,10 +1,10 @@
 #pragma once
 
-// The client of a control socket, of a running node or of the supervisor of `grapevine up`. docs/control-socket.md and
-// docs/supervisor.md have the requests and answers; this class moves lines and knows nothing of their content.
+// A blocking client for the control socket of a node or of the supervisor. It sends and receives lines without
+// interpreting them; docs/control-socket.md and docs/supervisor.md describe their content.
 //
-// Every call has a deadline and blocks at most that long. For a caller with a loop of its own: fd() becomes readable
-// when there may be a line, and try_line() never blocks.
+// Every call has a deadline. For use in an event loop, wait until fd() is readable and call try_line(), which never
+// blocks.
 
 #include <cstdint>
 #include <filesystem>

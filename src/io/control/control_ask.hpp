@@ -1,7 +1,7 @@
 #pragma once
 
-// One question to a control socket, on the loop: sent at once, answered later, once, by the line or by an error (the
-// socket was closed, or the deadline passed: busy). Destroying it before that forgets it.
+// One asynchronous request to a control socket. The callback is called once, with the answer or an error: the socket
+// was closed, or the deadline passed (busy). Destroying the object cancels the request.
 
 #include <functional>
 #include <memory>

@@ -137,7 +137,7 @@ void ControlServer::admit(Fd socket) {
     client.socket = std::move(socket);
     client.watch = *watch;
     ledger_.set_now(runtime_.now());
-    client.life = telemetry::Life(ledger_, telemetry::Kind::control_client);
+    client.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::control_client);
     restart_idle(id, client);
 }
 

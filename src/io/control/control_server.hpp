@@ -1,19 +1,18 @@
 #pragma once
 
-// The server side of the control socket: moves lines between local clients and a handler, within limits.
+// The server of a control socket. It passes lines between local clients and a handler, which interprets them: a
+// ControlHandler for a node, or any other LineHandler.
 //
-// What a line means is the handler's: a node's (ControlHandler), or another's with a decoder of its own (LineHandler).
-//
-// 1. Only processes of the server's own user or root are served (SO_PEERCRED).
-// 2. At most kClientsMax at a time; the next one is told so and closed. At most kLongMax of them may watch, or wait for
-//    what others do: who only wants a look always finds a place.
-// 3. A line longer than kControlLineMax, or one that is no request, is answered by an error; an overlong one ends the
-//    client, and so do more than kControlLineMax bytes of requests that wait.
-// 4. One request at a time: the next line is read when the answer of the last was taken, so that a client that asks
-//    without reading costs nothing.
-// 5. A client that neither asks nor reads for kIdle is closed; one that watches may be silent, but must read. So may
-//    one that holds a lease: something that the handler does for as long as the client is there.
-// 6. A watcher whose backlog passes kWatchBacklogMax is closed and counted, never waited for.
+//  1. Only processes of the server's own user or root are served (SO_PEERCRED).
+//  2. It serves at most kClientsMax clients; further ones get an error. At most kLongMax of them may watch or wait, so
+//     that a short request always finds a slot.
+//  3. A malformed line is answered with an error. A client is closed if a line, or all its waiting requests, exceed
+//     kControlLineMax.
+//  4. The next request is read only when the client has taken the last answer, so a client that does not read costs
+//     nothing.
+//  5. A client that neither sends nor reads for kIdle is closed. A watcher need only read. The same holds for a client
+//     with a *lease*: something that the handler does for as long as the client is connected.
+//  6. A watcher whose backlog exceeds kWatchBacklogMax is closed and counted. The server never waits for it.
 
 #include <cstdint>
 #include <filesystem>
@@ -120,7 +119,7 @@ private:
         bool blocked = false;  // Waits for the socket to become writable.
         TaskId idle_timer;
         TaskId resume;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
 
     ControlServer(Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle, Fd socket,

@@ -1,7 +1,7 @@
 #pragma once
 
-// The Unix socket in a data directory, whatever the length of its path: a path longer than sun_path is reached through
-// a descriptor of its directory.
+// Binds and connects the Unix socket in a data directory. A path longer than sun_path is reached through a descriptor
+// of its directory.
 
 #include <filesystem>
 

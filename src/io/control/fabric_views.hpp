@@ -1,6 +1,6 @@
 #pragma once
 
-// Names of other meshes, as the JSON of docs/control-socket.md: how a question ended, and what is known of all meshes.
+// Encodes lookups and the known meshes as the JSON of docs/control-socket.md.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The request `fault` of a node's control socket (docs/control-socket.md): decoded, and as others are told of it.
+// Decodes and encodes the request `fault` of a node's control socket (docs/control-socket.md).
 
 #include <string>
 

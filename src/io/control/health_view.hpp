@@ -1,7 +1,6 @@
 #pragma once
 
-// A node's health as others read it: the answer and the events of the control socket (docs/control-socket.md), and the
-// lines of the log.
+// Encodes a node's health for the control socket (docs/control-socket.md) and for the log.
 
 #include <string>
 

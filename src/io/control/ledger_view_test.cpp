@@ -89,7 +89,7 @@ TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     std::vector<TaskId> timers;
     for (int i = 0; i < 200; ++i)
         timers.push_back(runtime_.at(runtime_.now() + 1h, {}, [] {}));
-    std::vector<telemetry::Life> streams;
+    std::vector<telemetry::LedgerEntry> streams;
     for (int i = 0; i < 50; ++i)
         streams.emplace_back(host_->ledger(), Kind::stream);
     host_->touch();

@@ -8,10 +8,10 @@
 namespace grapevine::io {
 namespace {
 
-constexpr std::array kQuestions{NodeFollower::Question::status, NodeFollower::Question::directory};
+constexpr std::array kQuestions{NodeFollower::Query::status, NodeFollower::Query::directory};
 
-std::string_view request_of(NodeFollower::Question question) {
-    return question == NodeFollower::Question::status ? R"({"op":"status"})" : R"({"op":"ls"})";
+std::string_view request_of(NodeFollower::Query question) {
+    return question == NodeFollower::Query::status ? R"({"op":"status"})" : R"({"op":"ls"})";
 }
 
 }  // namespace
@@ -110,7 +110,7 @@ void NodeFollower::on_line(std::string_view line) {
     handlers_.opened();
 }
 
-void NodeFollower::ask(Question question) {
+void NodeFollower::ask(Query question) {
     if (!open_) return;
     cancel(pending(question).later);
     pending(question).wanted = true;
@@ -122,7 +122,7 @@ void NodeFollower::ask(Question question) {
     }
 }
 
-void NodeFollower::ask_later(Question question, base::Duration delay) {
+void NodeFollower::ask_later(Query question, base::Duration delay) {
     Pending& asked = pending(question);
     if (open_ && !asked.wanted && !asked.later) {
         asked.later = runtime_.at(runtime_.now() + delay, delay / 4, [this, question] {
@@ -133,11 +133,11 @@ void NodeFollower::ask_later(Question question, base::Duration delay) {
 }
 
 void NodeFollower::pump() {
-    for (const Question question : kQuestions)
+    for (const Query question : kQuestions)
         if (open_ && pending(question).wanted && !pending(question).ask) begin(question);
 }
 
-void NodeFollower::begin(Question question) {
+void NodeFollower::begin(Query question) {
     pending(question).wanted = false;
     auto client = ControlClient::connect(data_dir_, kDeadline);
     if (!client) {

@@ -1,13 +1,13 @@
 #pragma once
 
-// One running node, followed through its control socket: its `watch` tells what happens, and questions are asked when
-// that makes them worth asking. Nothing is polled, so that an idle node stays idle.
+// Follows a running node through its control socket. It subscribes with `watch`, and sends requests only in response to
+// events, so that an idle node stays idle.
 //
 // Rules
-//  1. It is open once the node has said that it may watch. A socket that fails, a node that does not answer within
-//     kAnswerWithin, is lost, and tried again: after kRetryFirst, twice as long each time up to `retry_max`.
-//  2. A question that is asked while it waits is asked once more when its answer has come; one that comes several times
-//     in a turn is asked once.
+//  1. The follower is open once the node has accepted `watch`. If the socket fails, or the node does not answer within
+//     kAnswerWithin, it reconnects with a backoff from kRetryFirst to `retry_max`.
+//  2. Equal requests in one turn are sent once. A request that is repeated while it is pending is sent again after its
+//     answer.
 //  3. Handlers must not destroy the follower.
 
 #include <array>
@@ -34,12 +34,12 @@ public:
     static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
     static constexpr base::Duration kAnswerWithin = std::chrono::seconds(5);
 
-    enum class Question : std::uint8_t { status, directory };
+    enum class Query : std::uint8_t { status, directory };
 
     struct Handlers {
         std::function<void()> opened;
         std::function<void(const boost::json::object& event)> event;  // Not the answer to `watch`.
-        std::function<void(Question question, std::string_view line)> answer;
+        std::function<void(Query question, std::string_view line)> answer;
         std::function<void(const base::Error& error)> lost;  // Each time it was open, or could not be opened.
     };
 
@@ -50,11 +50,11 @@ public:
     NodeFollower& operator=(const NodeFollower&) = delete;
 
     // At the end of this turn. While it is not open it does nothing: who opens asks anew.
-    void ask(Question question);
+    void ask(Query question);
     // The same after a while, unless it is asked before.
-    void ask_later(Question question, base::Duration delay);
+    void ask_later(Query question, base::Duration delay);
     // The answer is under way: events that came meanwhile may be newer than it.
-    [[nodiscard]] bool is_asking(Question question) const {
+    [[nodiscard]] bool is_asking(Query question) const {
         return pending_[static_cast<std::size_t>(question)].ask != nullptr;
     }
     [[nodiscard]] bool is_open() const { return open_; }
@@ -72,8 +72,8 @@ private:
     void on_line(std::string_view line);
     void on_watch();
     void pump();
-    void begin(Question question);
-    Pending& pending(Question question) { return pending_[static_cast<std::size_t>(question)]; }
+    void begin(Query question);
+    Pending& pending(Query question) { return pending_[static_cast<std::size_t>(question)]; }
     void cancel(std::optional<TaskId>& task);
 
     Runtime& runtime_;

@@ -14,7 +14,7 @@
 namespace grapevine::io {
 namespace {
 
-using Question = NodeFollower::Question;
+using Query = NodeFollower::Query;
 
 // A node that answers, holds its answers back, or refuses to be watched.
 class FollowedNode : public LineHandler {
@@ -59,28 +59,28 @@ protected:
         return {
             [this] { ++opened_; },
             [this](const boost::json::object& event) { events_.push_back(string_member(event, "event").value_or("")); },
-            [this](Question question, std::string_view) { answers_.push_back(question); },
+            [this](Query question, std::string_view) { answers_.push_back(question); },
             [this](const base::Error& error) { lost_.push_back(error.message); }};
     }
     TempDir dir_;
     Runtime runtime_;
     int opened_ = 0;
     std::vector<std::string> events_, lost_;
-    std::vector<Question> answers_;
+    std::vector<Query> answers_;
 };
 
 TEST_F(NodeFollowerTest, TellsWhatHappensAndAsksOnceForMany) {
     FollowedNode node(runtime_, dir_.path());
     NodeFollower follower(runtime_, dir_.path(), handlers());
-    follower.ask(Question::status);  // It is not open yet.
+    follower.ask(Query::status);  // It is not open yet.
     ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 1; }));
     node.server->publish(R"({"event":"joined"})");
     ASSERT_TRUE(run_until(runtime_, [&] { return events_.size() == 1; }));
     for (int i = 0; i < 5; ++i)
-        follower.ask(Question::directory);
+        follower.ask(Query::directory);
     ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
-    follower.ask(Question::directory);  // While the first waits: once more, then.
-    follower.ask(Question::directory);
+    follower.ask(Query::directory);  // While the first waits: once more, then.
+    follower.ask(Query::directory);
     node.answer();
     ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     node.answer();
@@ -94,13 +94,13 @@ TEST_F(NodeFollowerTest, AsksLaterUnlessItIsAskedBefore) {
     FollowedNode node(runtime_, dir_.path());
     NodeFollower follower(runtime_, dir_.path(), handlers());
     ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 1; }));
-    follower.ask_later(Question::directory, std::chrono::milliseconds(5));
-    follower.ask_later(Question::directory, std::chrono::milliseconds(5));
+    follower.ask_later(Query::directory, std::chrono::milliseconds(5));
+    follower.ask_later(Query::directory, std::chrono::milliseconds(5));
     ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     node.answer();
     ASSERT_TRUE(run_until(runtime_, [&] { return answers_.size() == 1; }));
-    follower.ask_later(Question::directory, std::chrono::hours(1));
-    follower.ask(Question::directory);
+    follower.ask_later(Query::directory, std::chrono::hours(1));
+    follower.ask(Query::directory);
     ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     EXPECT_EQ(node.count("ls"), 2);
 }
@@ -114,7 +114,7 @@ TEST_F(NodeFollowerTest, ComesBackWhenTheNodeDoes) {
     EXPECT_FALSE(follower.is_open());
     FollowedNode again(runtime_, dir_.path());
     ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 2; }));
-    follower.ask(Question::status);
+    follower.ask(Query::status);
     ASSERT_TRUE(run_until(runtime_, [&] { return again.waiting.size() == 1; }));
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Which nodes of this user run on this machine.
+// The registry of this user's nodes on this machine.
 
 #include <cstdint>
 #include <string>

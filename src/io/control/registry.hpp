@@ -1,18 +1,19 @@
 #pragma once
 
-// Which processes of one kind (nodes, supervisors, collectors) this user runs on this machine: one small JSON file each
-// in a directory that only the user can enter, ${XDG_RUNTIME_DIR}/grapevine, else /tmp/grapevine-<uid>, or a folder in
-// it. A process is alive while it holds the lock of its own directory, so a recycled process id never fools anyone. The
-// file of one that is gone is removed by whoever reads it. A file that cannot be decoded stays, as it may be of a later
+// A registry of this user's running processes of one kind: nodes, supervisors or collectors. Each has a small JSON file
+// in a private directory, ${XDG_RUNTIME_DIR}/grapevine or else /tmp/grapevine-<uid>.
+//
+// A process counts as alive while it holds the lock of its own directory, so a reused process id misleads nobody.
+// Readers remove the files of dead processes. A file that cannot be decoded is kept, because it may belong to a later
 // release.
 //
-// A record has `pid`, and says
-//   kSubject                   how errors call it: "node record"
-//   kFolder                    where its files are; empty: in the registry's directory itself
-//   members()                  what its file holds
-//   file_name()                how its file is called, without ".json"
+// A record type has `pid` and these members:
+//   kSubject                   its name in errors, such as "node record"
+//   kFolder                    the subfolder of its files, or empty
+//   members()                  the content of its file
+//   file_name()                the name of its file, without ".json"
 //   locked()                   the directory whose lock it holds
-//   is_before(other)           the order of lists
+//   is_before(other)           its order in lists
 
 #include <algorithm>
 #include <cstdint>

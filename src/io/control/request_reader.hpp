@@ -1,7 +1,7 @@
 #pragma once
 
-// Reads the members of a request, one after the other. What is wrong makes no difference until done() is called: its
-// error is the first thing that was, and names the member. Members that nobody asked for are errors, too.
+// Reads the members of a JSON request. Errors are deferred: done() returns the first one, with the member's name. A
+// member that was never read is an error too.
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Which supervisors (`grapevine up`) of this user run on this machine.
+// The registry of this user's supervisors (`grapevine up`) on this machine.
 
 #include <cstdint>
 #include <string>

@@ -132,7 +132,7 @@ std::string verdict_of(const Host& host, const stack::Why& why) {
     if (why.cache) {
         std::string verdict(fabric::name(why.cache->verdict));
         std::replace(verdict.begin(), verdict.end(), '_', ' ');
-        return "not known here; a question for it ended " + seconds_text(why.cache->as_of) + " ago: " + verdict;
+        return "not known here; a lookup of it ended " + seconds_text(why.cache->as_of) + " ago: " + verdict;
     }
     return why.history ? "not known here, but messages went to it" : "never heard of";
 }

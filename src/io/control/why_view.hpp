@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node can tell of a name, as the JSON of docs/control-socket.md.
+// Encodes the answer to `grapevine why` as the JSON of docs/control-socket.md.
 
 #include <string>
 

@@ -1,8 +1,7 @@
 #pragma once
 
-// Finds nodes for a mesh node: asks the ways of finding that are switched on (finder.hpp), and lets AddressLookup
-// decide what is tried of that which they found. Without any of them, and without seeds that are host names, it does
-// nothing and has no timer.
+// Runs the enabled discovery mechanisms (finder.hpp) for a node, and lets paths::AddressLookup decide which results to
+// try. If none is enabled and no seed is a host name, it does nothing and has no timer.
 
 #include <memory>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Finds endpoints by their id in the DNS: the TXT records at `_iroh.<z-base-32 of the id>.<origin>`, which iroh's name
-// servers have of everybody who published there (wire/endpoint_txt.hpp).
+// Finds endpoints by id in the DNS, in the TXT records at `_iroh.<z-base-32 of the id>.<origin>` that iroh's name
+// servers publish (wire/endpoint_txt.hpp).
 
 #include <memory>
 #include <vector>

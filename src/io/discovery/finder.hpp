@@ -1,6 +1,6 @@
 #pragma once
 
-// A way of finding nodes, as Discovery uses it. docs/finding.md tells how to add one.
+// The interface of a discovery mechanism. docs/finding.md explains how to add one.
 
 #include <functional>
 #include <vector>
@@ -17,7 +17,7 @@ public:
     using Found = std::function<void(const paths::Hint&)>;
 
     virtual ~Finder() = default;
-    // Asks for this node, once. The caller repeats the question at growing intervals while it needs the node.
+    // Asks for this node, once. The caller repeats the query at growing intervals while it needs the node.
     virtual void look_up(const base::EndpointId& id) = 0;
     // This node can be reached there: at the start, and after each change. Ways that publish nothing ignore it.
     virtual void publish(const std::vector<base::SocketAddr>& /*addrs*/) {}

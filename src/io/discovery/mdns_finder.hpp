@@ -1,7 +1,7 @@
 #pragma once
 
-// Finds nodes on the local network: paths::Mdns on its socket. An idle node wakes up when somebody on the network asks
-// or answers, and once in a while as Mdns says.
+// Finds nodes on the local network, by running paths::Mdns on a multicast socket. An idle node wakes for the queries
+// and answers of others, and for the rare timers of Mdns.
 
 #include <memory>
 #include <optional>

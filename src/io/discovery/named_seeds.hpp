@@ -1,8 +1,7 @@
 #pragma once
 
-// Seeds that were given by the name of a host ("<id>@seed.example:7421"). A name is resolved when the node starts and
-// each time that the seed is about to be tried again, but not more than once in kPause: the host may have moved. While
-// a name has no address, the addresses that it had before stay in use.
+// Resolves seeds that are given by host name ("<id>@seed.example:7421"). A name is resolved at the start and before
+// each retry of the seed, at most once in kPause. If that fails, the previous addresses stay in use.
 
 #include <cstdint>
 #include <functional>

@@ -1,10 +1,10 @@
 #pragma once
 
-// Publishes this node at a pkarr server, and finds others there by their ids (wire/pkarr.hpp): PUT and GET of
+// Publishes this node at a pkarr server, and looks up others there by id (wire/pkarr.hpp). It uses PUT and GET on
 // <url>/<z-base-32 of the id>, as iroh does with https://dns.iroh.link/pkarr.
 //
-// A server forgets, and may have been unreachable, so the packet is sent again every kRepublish. Published is what a
-// ticket of this node holds. What the server says of others counts only with their signature.
+// The packet holds the addresses of this node's ticket, and is sent again every kRepublish. The packets of others are
+// accepted only with a valid signature.
 
 #include <functional>
 #include <optional>

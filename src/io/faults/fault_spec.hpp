@@ -1,6 +1,6 @@
 #pragma once
 
-// What one fault does to the node that carries it, as a value (docs/control-socket.md has its JSON).
+// Describes one fault that a node injects into itself. docs/control-socket.md has its JSON.
 
 #include <cstdint>
 #include <optional>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Packet faults (packet_faults.hpp) between a host's sockets and its stack: says whose an address is, as the stack
-// knows it, and lets late datagrams go on in time. A host has one only while there are rules.
+// Applies packet faults (packet_faults.hpp) between a host's sockets and its stack. It maps addresses to peers, and
+// releases delayed datagrams on time. It exists only while there are faults.
 
 #include <functional>
 #include <optional>

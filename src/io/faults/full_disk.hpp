@@ -1,11 +1,10 @@
 #pragma once
 
-// A full disk, for this process alone and without root: while a FullDisk lives, nothing can be written to a file any
-// more, so that whatever handles such errors is put to the test. Sockets, pipes and terminals go on.
+// Simulates a full disk for this process, without root. While a FullDisk exists, writes to files fail. Sockets, pipes
+// and terminals still work.
 //
-// It is the limit of the size of files (setrlimit(2), RLIMIT_FSIZE), set to 0. So a write fails with EFBIG instead of
-// ENOSPC. Empty files can still be made, and files be renamed and removed, as on a full disk. The limit is the whole
-// process's: all its nodes have it, and programs that it starts meanwhile keep it.
+// It sets RLIMIT_FSIZE to 0 (setrlimit(2)), so a write fails with EFBIG instead of ENOSPC. As on a full disk, files can
+// still be created empty, renamed and removed. The limit affects all nodes of the process, and children inherit it.
 
 #include <utility>
 

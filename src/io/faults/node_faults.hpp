@@ -1,11 +1,10 @@
 #pragma once
 
-// The faults that clients of the control socket inject into this node: who asked for each, since when, and how it ends.
-// A fault is its holder's lease. It ends with `end(holder)`, which is called too when the holder is gone, so that a
-// command that dies leaves none behind.
+// The faults that clients of the control socket have injected into this node. Each is a lease that ends with
+// `end(holder)`, which is also called when the client disconnects. So a command that dies leaves no fault behind.
 //
-// Faults of several holders, and several of one, add up: each datagram passes the rules of all, skews are summed, and
-// of what can only be on or off the stronger counts. At most kFaultsMax last at a time; a further one is refused.
+// Faults add up: each datagram passes all rules, clock skews are summed, and of on-or-off faults the stronger wins. At
+// most kFaultsMax are active; further ones are refused.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,19 +1,18 @@
 #pragma once
 
-// Faults of the network at a node's own sockets: what comes in and goes out is lost, late, or stopped as by a firewall.
-// Sans-IO: datagrams, time and seeds in, datagrams out.
+// Injects loss, delay and firewalls at a node's own sockets. It is sans-IO.
 //
 // Rules
-//  1. A rule is about some peers, or about everybody. A datagram passes all rules that concern it, the oldest first: it
-//     is lost if one of them loses it, and late by the sum of their delays.
-//  2. Whose an address is, is learned and not forgotten while a rule names the peer: its mesh soon drops a peer that is
-//     cut off, and that must not let it in again. What goes through a relay is known by the peer's id.
-//  3. A firewall drops what comes in from where nothing was sent in the last kFlowLifetime, as long as it stands: what
-//     left before it began does not count. Relays are reached by connections of this node, so they pass.
-//  4. A flapping rule is in force for `down`, then not for `up`, `cycles` times, and never again.
-//  5. Batches (GSO, GRO) are taken apart where a rule concerns them, since each datagram has a fate of its own.
-//  6. Late datagrams wait, at most kWaitingBytesMax; beyond it the newest are dropped. Those that wait when the last
-//     rule ends leave at once.
+//  1. A rule applies to some peers or to all. A datagram passes all matching rules, oldest first. It is lost if any
+//     drops it, and their delays add up.
+//  2. A peer's addresses are remembered while a rule names it, because the mesh soon forgets a peer that is cut off.
+//     Relayed datagrams are matched by the peer's id.
+//  3. A firewall drops datagrams from addresses to which nothing was sent in the last kFlowLifetime and since it began.
+//     Relayed datagrams pass, because this node opened those connections.
+//  4. A flapping rule is on for `down` and off for `up`, `cycles` times.
+//  5. GSO and GRO batches are split where a rule applies, so that each datagram is treated separately.
+//  6. At most kWaitingBytesMax are delayed; beyond that the newest datagrams are dropped. When the last rule ends,
+//     delayed datagrams are released at once.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,7 @@
 #pragma once
 
+// The faults that a node can inject into the relay that it serves.
+
 #include <cstdint>
 
 namespace grapevine::io {

@@ -1,10 +1,10 @@
 #pragma once
 
-// Tickets and revocation lists of closed meshes as files: one line of text (wire/admission.hpp), which is no secret, so
-// that anybody may read it. Errors name the file first; what was cut off or altered is invalid.
+// Reads and writes admission tickets and revocation lists as files. Each is one line of text (wire/admission.hpp), and
+// is not secret. Errors begin with the file's name. A truncated or altered file is invalid.
 //
-// A running node keeps two files more: the newest list of each authority that it trusts, one a line; and whom it
-// trusts, if that changed while it ran.
+// A running node keeps two more files: the newest list of each trusted authority, one per line, and the trusted
+// authorities if they changed while it ran.
 
 #include <filesystem>
 #include <optional>

@@ -1,11 +1,11 @@
 #pragma once
 
-// The authority of a closed mesh on disk: what signs its tickets and revocations, mode 0600, away from every node.
+// The key file of a closed mesh's authority, which signs admission tickets and revocations. It has mode 0600, and no
+// node needs it.
 //
-// Exactly three lines: "grapevine authority 1", "mesh NAME", "secret " and the 32-byte seed as 64 lower-case hex
-// characters. The mesh is in the file so that a ticket is never signed for another one by a slip of the hand. Read
-// strictly, as a key file is (key_file.hpp): whatever is wrong is refused with one line that names the file and the
-// rule and never quotes the content.
+// It has exactly three lines: "grapevine authority 1", "mesh NAME", and "secret " with the 32-byte seed in lower-case
+// hex. The name prevents signing for the wrong mesh by mistake. Like a key file (key_file.hpp), it is read strictly. An
+// error names the file and the rule, and never quotes the content.
 
 #include <filesystem>
 #include <string>

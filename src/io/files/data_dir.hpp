@@ -1,17 +1,17 @@
 #pragma once
 
-// The data directory of a node, for one process at a time.
+// The data directory of a node, locked by one process at a time.
 //
 //   key           the identity (io/files/key_file.hpp)
-//   network       its ports and the peers that it knows (io/files/network_file.hpp)
-//   lock          held by the running node; its text is the holder's process id
-//   node.json     what the running node says about itself (io/control/node_registry.hpp); removed at a clean end
+//   network       its ports and known peers (io/files/network_file.hpp)
+//   lock          held by the running node; contains its process id
+//   node.json     describes the running node (io/control/node_registry.hpp); removed at a clean exit
 //   control.sock  the control socket
 //
-// The lock is an open-file-description lock: it ends with the process, however that ends, and is not passed on to
-// children. It is all that a node needs to start: on a full disk it has no text, and the rest is written later.
+// The lock is an open file description lock, so it ends with the process and children do not inherit it. A node needs
+// only the lock to start; on a full disk, everything else is written later.
 //
-// A directory that was removed, or whose lock was, may have another owner by now. So whoever ends removes only what is
+// If the directory or its lock was removed, another process may own it now. So a node removes only the files that are
 // still its own.
 
 #include <cstdint>

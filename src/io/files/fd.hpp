@@ -1,7 +1,6 @@
 #pragma once
 
-// File descriptors with one owner, counted in the ledger of the process (process_ledger.hpp), and the system's errors
-// as text.
+// File descriptors with a single owner, counted in the process's ledger (process_ledger.hpp), and errno as text.
 
 #include <string>
 #include <string_view>
@@ -35,7 +34,7 @@ private:
     int fd_ = -1;
 };
 
-// "Permission denied" for EACCES: the C library's words, without locale and safe in any thread.
+// "Permission denied" for EACCES: the C library's text, without locale and safe in any thread.
 std::string errno_text(int error);
 
 // An error "<subject>: <what failed>: <errno_text>", coded denied for EACCES, EPERM and EROFS, not_found for ENOENT,

@@ -1,22 +1,22 @@
 #pragma once
 
-// The file `network` of a data directory: where the node listened, and whom it knew. With it the same command brings
-// the same node back into the same mesh after a reboot, although its seeds may be gone or never were.
+// The file `network` of a data directory holds the node's ports and known peers. With it, a node rejoins its mesh after
+// a reboot even without seeds.
 //
-//   grapevine network 1            the version of the format
-//   node <id>                      whose file it is
-//   mesh <name>                    of which the members are
-//   fabric <name>                  of which the gateways are
-//   listen <address>               a socket: 0.0.0.0:41893
-//   machine <ip>                   an address that the machine had
-//   member <unix seconds> <ticket>   a member of the mesh, when it was last known to be alive, and where
-//   gateway <unix seconds> <ticket>  the same of another mesh's gateway
+//   grapevine network 1              the version of the format
+//   node <id>                        the owner of the file
+//   mesh <name>                      the mesh of the members
+//   fabric <name>                    the fabric of the gateways
+//   listen <address>                 a socket, such as 0.0.0.0:41893
+//   machine <ip>                     an address that the machine had
+//   member <unix seconds> <ticket>   a member: when it was last known alive, and its addresses
+//   gateway <unix seconds> <ticket>  the same for a gateway of another mesh
 //   end
 //
-// Lines with other words are ignored, so that a later version may add some. Nothing in the file is a secret, and
-// nothing in it is believed: a peer proves its key, and in a closed mesh its admission.
+// Lines with other keywords are ignored, so that later versions can add some. The content is neither secret nor
+// trusted: a peer still proves its key and its admission.
 //
-// Bounds: kNetworkFileMax bytes, and a limit for each word. What breaks them is refused whole.
+// A file is refused whole if it exceeds kNetworkFileMax bytes or the limit of a keyword.
 
 #include <cstddef>
 #include <filesystem>

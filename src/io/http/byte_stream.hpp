@@ -1,7 +1,7 @@
 #pragma once
 
-// A byte stream over a connected, non-blocking socket: plain here, TLS in tls_stream.hpp. Each call does what it can
-// without waiting and says what it waits for, so that the owner of the event loop decides when to come back.
+// A byte stream over a connected, non-blocking socket; tls_stream.hpp adds TLS. No call blocks. Each returns what it
+// waits for, so that the owner's event loop decides when to call again.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,9 +1,9 @@
 #pragma once
 
-// When an X.509 certificate is valid, and what people are told about that.
+// The validity period of an X.509 certificate, and the messages about it.
 //
-// A certificate is near its end in the last kCertificateWarning, or in the last quarter of its lifetime if that is
-// shorter. ACME clients renew with a third of the life left, so a certificate that is renewed in time never gets there.
+// A certificate is about to expire in its last kCertificateWarning, or in the last quarter of its lifetime if that is
+// shorter. ACME clients renew when a third is left, so a timely renewal causes no warning.
 
 #include <cstdint>
 #include <string>

@@ -1,11 +1,11 @@
 #pragma once
 
-// One connection of an HttpClient: opened when needed, one exchange at a time, kept when both sides allow. States:
+// One connection of an HttpClient. It is opened on demand, carries one request at a time, and is kept alive if both
+// sides allow that. Its states are:
 //
 //   closed -> opening -> sending -> receiving -> idle -> sending ...
 //
-// Any failure and close() lead back to closed. Once it is open it has no idea of time: the owner calls close() when the
-// time is over.
+// Any failure, and close(), lead back to closed. An open connection has no timer; the owner calls close() on a timeout.
 
 #include <functional>
 #include <memory>
@@ -40,7 +40,7 @@ public:
 
     // Not while another one is under way.
     void start(Exchange exchange);
-    // Ends an exchange without a word.
+    // Ends an exchange silently.
     void close();
 
     [[nodiscard]] bool open() const { return stream_.is_open(); }

@@ -1,7 +1,7 @@
 #pragma once
 
-// An HTTP server for tests, on the test's own runtime: it reads whole requests and answers with the very bytes that the
-// test says, in the way that the test says.
+// A scripted HTTP server on the test's own runtime. It reads whole requests, and answers with exactly the bytes that
+// the test gives it.
 
 #include <cstdint>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Small changes of text in ASCII, which leave all other bytes as they are.
+// ASCII string helpers, which leave all other bytes unchanged.
 
 #include <optional>
 #include <string>

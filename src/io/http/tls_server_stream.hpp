@@ -1,14 +1,14 @@
 #pragma once
 
-// The server's side of TLS for many connections of which each may carry much, such as those of a relay.
+// Server-side TLS for many busy connections, such as those of a relay.
 //
 // Rules
-//  1. One system call reads or writes many records. The memory for that is lent, so an idle connection has none; GnuTLS
-//     needs 10 KB for it.
-//  2. What write() took counts as sent. If the socket did not take all of it, has_unsent() is true until flush() wrote
-//     the rest: at most kWriteBytes, and what TLS adds.
-//  3. The owner reads and writes with one read() and write() for each time that the socket is ready: nothing that came
-//     stays behind in here but the beginning of a record.
+//  1. One system call reads or writes many records. The buffers for that are shared, so an idle connection costs only
+//     the 10 KB of GnuTLS.
+//  2. Bytes that write() accepted count as sent. If the socket did not take them all, has_unsent() is true until
+//     flush() has written the rest, which is at most kWriteBytes plus the overhead of TLS.
+//  3. The owner calls read() or write() once each time the socket is ready. Only an incomplete record stays buffered
+//     here.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,15 +1,13 @@
 #pragma once
 
-// TLS 1.2 and 1.3 by GnuTLS over a connected, non-blocking socket: the client's side and the server's.
+// TLS 1.2 and 1.3 for clients and servers, by GnuTLS, over a connected, non-blocking socket.
 //
 // Rules
-//  1. The server must show a chain to a trusted authority, valid now, for server authentication, and for the host that
-//     was asked for (RFC 9525; an address must be among the certificate's addresses). There is no way to switch this
-//     off: a name for the test's own certificate is one ca_file away.
-//  2. It is checked within the handshake, before our own certificate is proven and before a byte of HTTP is sent.
-//  3. Trusted are the authorities of `ca_file`, or, without one, the system's. They are read when a server has to be
-//     judged and freed after: the system's store is 4 MB of memory and 5 to 10 ms on an ordinary core, once a
-//     connection.
+//  1. The server's certificate must chain to a trusted authority, be valid now and for server authentication, and match
+//     the host name or IP address (RFC 9525). This cannot be switched off; tests use ca_file.
+//  2. It is checked during the handshake, before we prove our own certificate or send any data.
+//  3. The trusted authorities are those in `ca_file`, or else the system's. They are loaded for each check and then
+//     freed, because the system's store takes 4 MB. Loading takes 5 to 10 ms.
 //  4. A client reads its files anew for each connection, so that renewed certificates need no restart. For servers,
 //     served_certificate.hpp does that.
 

@@ -1,17 +1,16 @@
 #pragma once
 
-// The structured log: a levelled line on stderr, one write(2) a message (log_line.hpp has its two formats). The same
-// record goes to the recorder, if there is one, for export.
+// The structured log. Each message is one line on stderr, written with one write(2); log_line.hpp has the two formats.
+// If there is a recorder, it gets the same record for export.
 //
-// 1. A filter says which targets speak at which level; it may change while the node runs, and the recorder's with it.
-//    What it refuses costs a comparison.
-// 2. A site is a short constant name that begins with its target: "io.udp", "control". Another first word counts as
-//    target `io`. Each site may write kBurst lines in a window of one second; the rest are counted and reported with
-//    the site's next line, so that a peer cannot fill a disk, or the exporter's queue, through us.
-// 3. A message may belong to a span, and have attributes.
-// 4. Writing never waits: the loop must go on when nobody reads the pipe, when somebody stops the terminal by Ctrl-S,
-//    and when the disk is full. A line for which there is no room is lost and counted, and the next one that fits comes
-//    after a line that says how many.
+//  1. A filter sets the level of each target, for the recorder too, and can change at run time. A filtered message
+//     costs one comparison.
+//  2. A *site* is a constant name that begins with its target, such as "io.udp" or "control". An unknown target counts
+//     as `io`. Each site may write kBurst lines a second, so that a peer cannot fill the disk. Its next line reports
+//     how many were suppressed.
+//  3. A message can belong to a span, and can have attributes.
+//  4. Writing never blocks, even if the pipe or the disk is full or the terminal is stopped. Lost lines are counted,
+//     and reported when writing works again.
 
 #include <array>
 #include <cstdarg>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Output of a program on its loop that must arrive whole, however late its reader reads: a ready line, a stream's
-// bytes.
+// Lossless output on the event loop, for data that must arrive even if its reader is slow, such as a ready line or the
+// bytes of a stream.
 
 #include <cstddef>
 #include <functional>

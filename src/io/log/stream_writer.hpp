@@ -1,16 +1,15 @@
 #pragma once
 
-// Writing to a standard stream, or another descriptor that came from outside, without ever waiting for its reader.
+// Writes to an inherited descriptor, such as a standard stream, without blocking.
 //
-// O_NONBLOCK is no way to that: it belongs to the open file, which a program shares with the shell that started it and
-// with every other program there. So a writer leaves the descriptor as it is:
+// Setting O_NONBLOCK would affect the shell and every other program that shares the open file. So the descriptor is
+// left unchanged:
 //
-// 1. A pipe or a terminal is opened once more by its name in /proc/self/fd. What comes of it is an open file of our
-//    own, and non-blocking.
-// 2. A socket is written by send(2), which can be told not to wait.
-// 3. A pipe or a terminal that cannot be opened once more, because it belongs to another user, is first asked for room,
-//    and then gets no more than surely fits.
-// 4. A file is written as it is. It has no reader to wait for.
+//  1. A pipe or a terminal is reopened through /proc/self/fd, which gives a private, non-blocking open file.
+//  2. A socket is written with a non-blocking send(2).
+//  3. A pipe or a terminal that cannot be reopened, because another user owns it, is polled for room, and gets only as
+//     much as surely fits.
+//  4. A regular file is written directly.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,7 @@
 #pragma once
 
+// Reads the system's monotonic clock.
+
 #include <ctime>
 
 #include "base/time.hpp"

@@ -1,18 +1,17 @@
 #pragma once
 
-// Ends a process that was asked to end, SIGINT or SIGTERM, even if its event loop is stuck.
+// Makes SIGINT and SIGTERM end the process even if its event loop is stuck.
 //
-// A signal is handled by the loop, so that a node can leave its mesh. A loop that never comes back from a callback
-// would make the process deaf. Therefore the signal handler itself, which the kernel runs whatever the program does,
-// starts a clock:
+// The loop handles these signals, so that a node can leave its mesh. A callback that never returns would make the
+// process ignore them. So the signal handler also starts a watchdog:
 //
-// 1. From the signal on, no turn of a loop may take longer than kEndPatience. A loop that waits for something is not
-//    stuck, and what a program does after its loop is its own affair.
-// 2. If one does, the process says so on stderr, as far as that takes it, and dies of the signal.
-// 3. A second signal that no loop takes note of, because it is stuck or has returned, ends the process at once.
-// 4. Time in which the process was stopped does not count against it.
+//  1. After the signal, no turn of a loop may take longer than kEndPatience. Waiting for events, and work after the
+//     loop has returned, do not count.
+//  2. If a turn does, the process writes a line to stderr if it can, and dies of the signal.
+//  3. A second signal that no loop handles ends the process at once.
+//  4. Time in which the process was stopped does not count.
 //
-// The kernel's table of signals is one for a process, and so is this guard. All functions are safe from any thread.
+// Like signal handlers, the guard is global to the process. All functions are thread-safe.
 
 #include <optional>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The descriptor on which a loop of Boost.Asio waits, for a loop of somebody else that waits on it, too.
+// Finds the descriptor on which Boost.Asio waits, so that the application's own event loop can poll it.
 
 namespace boost::asio {
 class io_context;

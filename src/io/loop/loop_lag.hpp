@@ -1,13 +1,12 @@
 #pragma once
 
-// How late an event loop is, and through whom. Other nodes take a node that is silent for about 1.2 s for dead, so a
-// loop that stands still for a good part of that does harm.
+// Measures how late the event loop runs, and why. Peers suspect a node that is briefly silent
+// (docs/failure-detection.md), so a stalled loop does harm.
 //
-// 1. A slow turn: one callback, and what it deferred, took kNoticed or more. That is the program's own doing, whether
-//    it computed or waited for something. The processor time that it used tells the two apart.
-// 2. A pause: the loop was due to wake up, had nothing to do before, and came kNoticed late. Nothing in the program
-//    kept it: the process was stopped (SIGSTOP, a frozen container), or the machine had no processor for it. Time in
-//    which the machine slept is not seen at all: the loop's clock stands still meanwhile.
+//  1. A *slow turn* is a callback that took kNoticed or more, including the work that it deferred. Its CPU time shows
+//     whether it computed or blocked.
+//  2. A *pause* is an idle loop that woke up kNoticed late. The process was stopped (SIGSTOP, a frozen container), or
+//     got no CPU. A suspended machine is not detected, because the loop's clock stops too.
 
 #include <cstdint>
 #include <optional>
@@ -49,7 +48,7 @@ public:
 
     [[nodiscard]] const Count& slow_turns() const { return slow_turns_; }
     [[nodiscard]] const Count& pauses() const { return pauses_; }
-    // The last harmful one of each in words, if there was one.
+    // The last harmful one of each as text, if there was one.
     [[nodiscard]] std::string describe_slow_turn() const;
     [[nodiscard]] std::string describe_pause() const;
 

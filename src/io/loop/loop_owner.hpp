@@ -1,10 +1,10 @@
 #pragma once
 
-// Which thread a loop belongs to, so that a call from another one is told as what it is instead of corrupting memory.
+// Tracks which thread owns a loop, so that a call from another thread is reported instead of corrupting memory.
 //
-// A loop belongs to the thread that runs it. While nobody runs it, it belongs to whoever sets it up or takes it down,
-// and threads that follow each other are for the application to order. One that is driven by run_ready() belongs to the
-// thread that did so last, until that thread has ended or another one drives it.
+// A loop belongs to the thread that runs it. While it does not run, any one thread may use it, and the application
+// orders such threads. A loop that is driven by run_ready() belongs to the last thread that called it, until that
+// thread ends or another one calls it.
 
 #include <atomic>
 #include <cstdint>

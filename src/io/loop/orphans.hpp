@@ -1,11 +1,10 @@
 #pragma once
 
-// Children that nobody waits for.
+// Reaps orphaned processes.
 //
-// In a container a program is often process 1, and so the parent of every process there whose own parent has ended:
-// what a command of `serve --exec` left in the background, or a health check that was cut off. When they end, they stay
-// in the process table as zombies until their new parent takes note. This does so for children that have been dead for
-// two looks in a row, at least Upkeep::kEvery apart. Whoever started a child on purpose has waited for it long before.
+// In a container, this program is often process 1, and inherits every process whose parent has ended, such as a
+// background job of `serve --exec`. These would remain as zombies. This class reaps children that were dead at two
+// checks in a row, at least Upkeep::kEvery apart. Code that starts a child on purpose has waited for it long before.
 
 #include <optional>
 #include <set>

@@ -1,8 +1,8 @@
 #pragma once
 
-// Memory for reading sockets, which begins with a page. Many kernels copy with `rep movsb`. AMD's Zen 3 and 4 need
-// several times as long for that if the target lies a few bytes further into its page than the source into its own
-// (glibc bug 30994). Sources often begin with a page, and large blocks of malloc begin 16 bytes after one.
+// Page-aligned buffers for reading sockets. Many kernels copy with `rep movsb`, which is several times slower on AMD's
+// Zen 3 and 4 if the destination's offset in its page is slightly larger than the source's (glibc bug 30994). Sources
+// are often page-aligned, and large blocks from malloc start 16 bytes into a page.
 
 #include <cstddef>
 #include <cstdint>

@@ -43,10 +43,10 @@ struct Watch {
     Watch(Descriptor&& from, telemetry::Ledger& ledger)
         : descriptor(std::move(from)),
           held(HeldFd::if_unknown(descriptor.native_handle())),
-          life(ledger, telemetry::Kind::watch) {}
+          ledger_entry(ledger, telemetry::Kind::watch) {}
     Descriptor descriptor;
     HeldFd held;  // Of a library that does not tell.
-    telemetry::Life life;
+    telemetry::LedgerEntry ledger_entry;
     Runtime::Work readable;
     Runtime::Work writable;
     bool reading = true;

@@ -1,21 +1,19 @@
 #pragma once
 
-// The event loop: one thread, one Boost.Asio context, no thread of its own. Everything on a runtime belongs to the
-// thread that calls run(); only post() and stop() may be called from others.
+// The event loop, a single-threaded Boost.Asio context. Everything on it belongs to the thread that calls run(). Other
+// threads may call only post() and stop().
 //
-// A turn is one callback and what it deferred. The clock is read once a turn, so that all that happens in a turn
-// happens at one time. Deferred work runs at the end of the turn: inputs are gathered first and their effects are
-// written once.
+// A *turn* is one callback and the work that it defers. The clock is read once per turn. Deferred work runs at the end
+// of the turn, so that inputs are gathered first and their output is written once.
 //
-// Quiet work runs when nothing is left that is ready to run, just before the loop would sleep: what can wait stays out
-// of the way of what came in. Under load it waits no longer than kQuietMax; it never costs a wake-up of its own.
+// *Quiet* work runs just before the loop would sleep, so it does not delay input. Under load it waits at most
+// kQuietMax. It never causes a wake-up.
 //
-// Timers carry a slack: the loop may run them up to that much late, never early, so that deadlines that lie close
-// together share one wake-up; those with much slack take one that the loop has anyway (timer_table.hpp). All timers of
-// a runtime share one kernel timer, which is moved only when that is worth a system call: when the next deadline came
-// closer, or went away by more than kRearmSlack.
+// A timer has a slack: it may run that much late, but never early, so that timers share wake-ups (timer_table.hpp). All
+// timers share one kernel timer. That is moved only if the next deadline comes closer, or recedes by more than
+// kRearmSlack.
 //
-// Callbacks are held by id. Cancelling an id that is gone does nothing, and a callback may cancel itself.
+// Callbacks are held by id. Cancelling an unknown id does nothing, and a callback may cancel itself.
 
 #include <atomic>
 #include <cstdint>

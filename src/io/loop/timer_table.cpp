@@ -2,8 +2,9 @@
 
 namespace grapevine::io {
 
-void TimerTable::add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work, telemetry::Life life) {
-    Timer timer{when, std::move(work), std::move(life)};
+void TimerTable::add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work,
+                     telemetry::LedgerEntry ledger_entry) {
+    Timer timer{when, std::move(work), std::move(ledger_entry)};
     by_id_.emplace(id, by_latest_.emplace(Key{when + slack, id}, std::move(timer)).first);
     if (slack >= kPatient) patient_.emplace(when, id);
 }

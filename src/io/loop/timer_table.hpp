@@ -1,10 +1,10 @@
 #pragma once
 
-// The timers of a loop, without a clock.
+// The timers of a loop. It reads no clock.
 //
-// A timer runs between `when` and `when + slack`. Two orders keep that cheap: by the latest time, which says when the
-// loop has to wake up, and, for those with a slack of kPatient or more, by the earliest, so that they run on a wake-up
-// that the loop has anyway. A patient timer therefore hardly ever costs a wake-up of its own.
+// A timer runs between `when` and `when + slack`. All timers are ordered by their latest time, which determines the
+// next wake-up. Those with a slack of kPatient or more are also ordered by their earliest time, so that they can run on
+// a wake-up that happens anyway.
 
 #include <cstdint>
 #include <functional>
@@ -26,7 +26,8 @@ public:
     using Work = std::function<void()>;
 
     // `id` is larger than all before.
-    void add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work, telemetry::Life life);
+    void add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work,
+             telemetry::LedgerEntry ledger_entry);
     // False if there is none.
     bool cancel(std::uint64_t id);
     // By when the loop has to wake up.
@@ -40,7 +41,7 @@ private:
     struct Timer {
         base::TimePoint when;
         Work work;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
     std::optional<Work> take(std::uint64_t id);
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// Looks from time to time, on wake-ups that the loop has anyway, whether something is as it should be: a file that
-// others may remove, a child that nobody waits for.
+// Runs occasional checks on wake-ups that the loop has anyway, such as whether a file still exists or a child needs
+// reaping.
 
 #include <functional>
 #include <utility>

@@ -1,10 +1,10 @@
 #pragma once
 
-// The wall clock as spans and log records see it: read once from the system, then advanced by the monotonic clock, so
-// that a step of the system's clock cannot make a span end before it began. realign() takes over what the system's
-// clock has gained or lost meanwhile; a node calls it at the end of each turn.
+// The wall clock for spans and log records. It is read from the system once and then advanced by the monotonic clock,
+// so a step of the system's clock cannot make a span end before it began. A node calls realign() at the end of each
+// turn, to catch up with the system's clock.
 //
-// An offset may be added for tests: the node then believes, consistently, that it is so much later or earlier.
+// Tests can add an offset to simulate clock skew.
 
 #include <cstdint>
 

@@ -1,16 +1,14 @@
 #pragma once
 
-// Which addresses a node tells others: in its tickets, in its digest, to its gossip neighbours.
+// Chooses the addresses that a node announces in its tickets, in its digest and to its gossip neighbours.
 //
-// Rules, with their reasons:
-//  1. What `advertise` names, and nothing else: somebody knows better, for example of a forwarded port. Port 0 stands
-//     for the bound port of the same family.
-//  2. Else the addresses at which the sockets can be reached: their own; those of all interfaces in place of an
-//     unspecified one; the best interfaces first (interfaces.hpp), IPv4 before IPv6, at most kAnnouncedAddrsMax.
-//  3. Loopback means another machine to everybody else. It is announced if it was asked for by `bind`, or if this
-//     machine has nothing else.
-//  4. While a machine changes its address there is a moment with nothing but loopback. Then what was announced before
-//     stays: it is as good as any until the new address is there.
+// Rules
+//  1. If `advertise` is set, only its addresses are announced. Port 0 stands for the bound port of the same family.
+//  2. Otherwise the sockets' addresses are announced, and for a wildcard socket those of all interfaces. The best
+//     interfaces come first (interfaces.hpp), and IPv4 before IPv6, up to kAnnouncedAddrsMax.
+//  3. Loopback is announced only if `bind` asked for it, or if the machine has no other address.
+//  4. While a machine changes its address, it may briefly have only loopback. The previous addresses then stay
+//     announced.
 
 #include <cstddef>
 #include <span>

@@ -1,7 +1,6 @@
 #pragma once
 
-// The next hop of this machine's route to the internet, as the kernel would choose it now: with all its tables, rules
-// and metrics.
+// Asks the kernel for the next hop of this machine's route to the internet, with all its tables, rules and metrics.
 
 #include <optional>
 

@@ -196,7 +196,7 @@ void Resolver::Impl::ask(std::uint16_t port) {
     settle();
 }
 
-// After close_channel() took the channel, this is its last word, and nobody's business.
+// After close_channel() took the channel, this is its last callback, and is ignored.
 void Resolver::Impl::on_answer(int status, ares_addrinfo* info) {
     if (channel_ != nullptr && !outcome_) {
         if (status != ARES_SUCCESS || info == nullptr)

@@ -1,11 +1,11 @@
 #pragma once
 
-// A host name to addresses, or to its TXT records, on the runtime, without a thread.
+// Resolves a host name to addresses or TXT records on the event loop, without a thread.
 //
 // Rules
-//  1. An IP address in text, and "localhost" (RFC 6761, section 6.3: 127.0.0.1, then ::1), need no question.
-//  2. All else is c-ares's: /etc/hosts, then the servers of /etc/resolv.conf, A and AAAA. Both files are read anew for
-//     each lookup, because machines move between networks; nothing is kept open between lookups.
+//  1. An IP address needs no query, and neither does "localhost" (RFC 6761, section 6.3: 127.0.0.1, then ::1).
+//  2. c-ares resolves all other names: /etc/hosts first, then A and AAAA at the servers of /etc/resolv.conf. Both files
+//     are read for each lookup, because machines move between networks. Nothing stays open between lookups.
 //  3. A lookup ends by its deadline, with addresses or an error that names the host.
 
 #include <cstdint>
@@ -36,7 +36,7 @@ class Resolver {
 public:
     static constexpr std::size_t kAddressesMax = 8;  // Of one name; more are ignored.
     static constexpr std::size_t kHostBytesMax = 255;
-    static constexpr base::Duration kTryTimeout = std::chrono::seconds(2);  // Of a question to one server.
+    static constexpr base::Duration kTryTimeout = std::chrono::seconds(2);  // Of a query to one server.
     static constexpr int kTries = 3;
 
     using Done = std::function<void(base::Result<std::vector<base::SocketAddr>>)>;

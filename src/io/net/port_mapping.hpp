@@ -1,12 +1,12 @@
 #pragma once
 
-// Has the home router forward the UDP port of a node: paths/port_mapper.hpp, with real sockets.
+// Asks the home router to forward a node's UDP port, by running paths/port_mapper.hpp on real sockets.
 //
-// UPnP is spoken by this loop's own HTTP client. libminiupnpc would need a thread, because its functions block for
-// seconds, and it would fetch whatever URL a device of the network names.
+// UPnP uses this loop's HTTP client. libminiupnpc would need a thread, because its functions block for seconds, and it
+// would fetch any URL that a device on the network names.
 //
-// Cost: while nothing is asked there is a timer of an hour and no socket; with a mapping by PCP or NAT-PMP there is one
-// socket, to hear that the router has restarted.
+// Between requests it costs an hourly timer and no socket. A mapping by PCP or NAT-PMP keeps one socket, to hear when
+// the router restarts.
 
 #include <cstdint>
 #include <deque>
@@ -51,7 +51,7 @@ public:
     PortMapping& operator=(const PortMapping&) = delete;
 
     [[nodiscard]] const std::optional<PortMapped>& mapped() const { return mapped_; }
-    // In words: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP", "refused: ..."; empty if it is mapped.
+    // As text: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP", "refused: ..."; empty if it is mapped.
     [[nodiscard]] std::string_view why_not() const { return mapper_.why_not(); }
     // Asks anew, at once, unless it has ended.
     void network_changed();

@@ -1,9 +1,10 @@
 #pragma once
 
-// UDP sockets that a stack wants open for a while beside those at which its node listens (stack::Stack::side_ports).
+// Temporary UDP sockets that a stack opens for NAT traversal, in addition to its listening ones
+// (stack::Stack::side_ports).
 //
-// They never bring the process near its limit of descriptors: all that it has open then stay below half of that. A
-// socket that cannot be opened is counted, and not tried again while it is wanted.
+// They are opened only while the process uses less than half of its descriptor limit. A socket that cannot be opened is
+// counted, and not retried while it is wanted.
 
 #include <cstdint>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Ancillary data of UDP sockets: what the kernel says about a datagram, and what we ask of it.
+// Reads and writes the ancillary data (cmsg) of UDP sockets.
 
 #include <cstdint>
 #include <optional>

@@ -1,15 +1,14 @@
 #pragma once
 
-// A non-blocking UDP socket of one address family, for QUIC: batches of equal datagrams in one system call both ways
-// (GSO, GRO), several reads in one call (recvmmsg), ECN in and out (RFC 9000 section 13.4), the local address of what
-// was received, no fragmentation (RFC 9000 section 14: packets larger than the path are refused, never split), and ICMP
-// errors as hints (RFC 9000 section 14.2.1: unauthenticated, so never more than hints).
+// A non-blocking UDP socket of one address family, for QUIC. It supports GSO, GRO, recvmmsg, ECN (RFC 9000 section
+// 13.4), and the local address of received datagrams. It never fragments (section 14). ICMP errors are unauthenticated,
+// so they are only hints (section 14.2.1).
 //
-// What the kernel lacks is noticed once and done without: GSO by sending one by one, GRO and ECN by their absence.
+// If the kernel lacks GSO, GRO or ECN, the socket notices that once and works without it.
 //
-// A full send queue of the kernel fills a bounded queue here, which is drained when the socket is writable again;
-// beyond it the newest datagrams are dropped and counted, and QUIC recovers as from any loss. Only EAGAIN waits like
-// that, because only then does the kernel say when to go on. Any other error drops the datagram and counts it.
+// On EAGAIN, datagrams wait in a bounded queue until the socket is writable. If that queue is full, the newest are
+// dropped and counted, and QUIC recovers as from any loss. Any other error drops and counts the datagram, because the
+// kernel would not signal when to retry.
 
 #include <array>
 #include <cstdint>

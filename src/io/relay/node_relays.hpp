@@ -1,11 +1,10 @@
 #pragma once
 
-// The relays of one node: what its stack sends to peers behind relays goes there, and what comes from them comes to the
-// stack like any datagram.
+// Connects a node's stack to relays, so that relayed datagrams are sent and received like any other.
 //
-// stack/relay_plan.hpp decides which relays these are, and who may use the one that the node serves. That one listens
-// over TCP at the addresses and ports of the node's UDP sockets. A relay is also asked at which address it sees this
-// node, if no peer tells that (stack/stack_discovery.cpp).
+// stack/relay_plan.hpp chooses the relays, and decides who may use the one that the node serves. That one listens on
+// TCP at the addresses and ports of the node's UDP sockets. If no peer reports this node's public address, a relay is
+// asked for it (stack/stack_discovery.cpp).
 
 #include <functional>
 #include <memory>

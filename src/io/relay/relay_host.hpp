@@ -1,17 +1,17 @@
 #pragma once
 
-// The sockets of a relay: listens, does TLS, and moves bytes between clients and a relay::RelayServer, which decides.
+// The sockets of a relay server. It accepts connections, does TLS, and moves bytes between the clients and a
+// relay::RelayServer, which implements the protocol.
 //
 // Rules
-//  1. Clients have an epoll descriptor of their own, which the runtime watches: one client costs no timer, no watch and
-//     no buffer. All clients that are ready are read in one turn, at most kReadBytes each, so none gets more than
-//     its share.
-//  2. Frames of one turn for one client go to its socket together. Large ones go at once, from where they were read,
-//     and so do all for which the relay has no memory.
-//  3. A renewed certificate is used without a restart (http/served_certificate.hpp). Its files are also read when a
-//     client comes, at most every kFilesInterval.
-//  4. If clients fail in a way that the operator has to mend, the log says how: each way once in kAdviceInterval, since
-//     strangers can cause all of them.
+//  1. All clients share one epoll descriptor, which the runtime watches, so a client needs no timer, watch or buffer.
+//     All ready clients are read in one turn, at most kReadBytes each.
+//  2. The frames of one turn for one client are written together. Large frames, and those for which there is no memory,
+//     are written at once from the read buffer.
+//  3. A renewed certificate is used without a restart (http/served_certificate.hpp). Its files are also checked when a
+//     client connects, at most every kFilesInterval.
+//  4. Failures that the operator has to fix are logged. Strangers can cause all of them, so each kind is logged once in
+//     kAdviceInterval.
 
 #include <cstddef>
 #include <cstdint>

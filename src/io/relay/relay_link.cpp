@@ -127,7 +127,7 @@ void RelayLink::connect() {
     if (!owner_.may_connect(url_))
         return fail("only other nodes named it, and too many such relays were tried lately", Failure::refused);
     ledger_.set_now(runtime_.now());
-    life_ = telemetry::Life(ledger_, telemetry::Kind::relay_link);
+    ledger_entry_ = telemetry::LedgerEntry(ledger_, telemetry::Kind::relay_link);
     stream_.open(runtime_.now() + config_.connect_timeout, bypasses_proxy_ ? std::nullopt : proxy_);
 }
 
@@ -247,7 +247,7 @@ void RelayLink::disconnect() {
     if (client_) former_ += client_->counters();
     client_.reset();
     stream_.close();
-    life_ = {};
+    ledger_entry_ = {};
     displaced_ = false;
     if (read_again_) runtime_.cancel(*std::exchange(read_again_, std::nullopt));
 }

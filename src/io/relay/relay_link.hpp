@@ -174,7 +174,7 @@ private:
     const std::optional<Proxy> proxy_;
     CertificateWatch certificate_;
     RelayHealth health_;
-    telemetry::Life life_;
+    telemetry::LedgerEntry ledger_entry_;
     std::optional<relay::RelayClient> client_;
     relay::RelayClientCounters former_;  // Of the connections before, and of this queue.
     relay::RelayBackoff backoff_;

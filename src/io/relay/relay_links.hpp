@@ -1,24 +1,23 @@
 #pragma once
 
-// All connections of one node to relays (docs/relay.md): to its home relay and a spare one, which stay, and to the
-// relays of other nodes, on demand.
+// A node's connections to relays (docs/relay.md). Those to its home relay and a spare one are permanent. Those to the
+// relays of other nodes are opened on demand.
 //
 // Rules
 //  1. relay/home_relay.hpp says which relay is home. Latency is measured by GET /ping, with more candidates than are
 //     kept, and by the pings of the connections. Relays that the user named stay connected in any case: a peer may
 //     reach only one of them.
-//  2. send() never waits. What it takes is written at the end of the turn, and datagrams of a turn go together.
-//  3. At most kLinksMax relays have a connection or want one. Beyond that, the least recently used one that is not kept
-//     makes room, or the datagrams are dropped and counted.
-//  4. The listener is called in turns of the runtime: on_relayed() and on_peer_gone() while a socket is read, and
-//     on_reached_at() at the end of a turn. It may call send() and set_candidates(), and must not destroy this object.
-//     It must not use Runtime::scratch() in on_relayed(): the payload lies there.
-//  5. Of relays that the user of this node did not name (RelayTrust), other nodes said that they exist.
-//     Such a relay must speak version 3, or it could take our place at another relay (relay/upgrade.hpp). So that
-//     others cannot choose what we request, its URL must be no more than scheme, host and port, and on loopback it is
-//     refused, unless this node is there, too. Datagrams for other relays are dropped and counted. How many of these
-//     relays are tried, in all and at one host, is limited (relay/trial_budget.hpp).
-//  6. The node needs a relay that it keeps if the user named it, or if it has no home (relay_health.hpp).
+//  2. send() never blocks. The datagrams of one turn are written together at its end.
+//  3. At most kLinksMax relays have a connection. Beyond that, the least recently used temporary one is closed, or the
+//     datagrams are dropped and counted.
+//  4. The listener's on_relayed() and on_peer_gone() are called while a socket is read, and on_reached_at() at the end
+//     of a turn. It may call send() and set_candidates(), but must not destroy this object. In on_relayed() it must not
+//     use Runtime::scratch(), which holds the payload.
+//  5. A relay that only other nodes have named is untrusted (RelayTrust). It must speak version 3, or it could
+//     impersonate us at another relay (relay/upgrade.hpp). Its URL may have only a scheme, a host and a port, and may
+//     be on loopback only if this node is. Datagrams for other URLs are dropped and counted. relay/trial_budget.hpp
+//     limits how many untrusted relays are tried.
+//  6. A permanent relay counts for health if the user named it, or if the node has no home relay (relay_health.hpp).
 
 #include <cstddef>
 #include <cstdint>
@@ -73,7 +72,7 @@ struct RelayRow {
     std::optional<base::Duration> latency;
     base::TimePoint since;  // Of the state.
     relay::RelayClientCounters counters;
-    std::string error;        // What went wrong last, in words; empty if all is well.
+    std::string error;        // What went wrong last, as text; empty if all is well.
     std::string proxy;        // Proxy::text() of the one that the connection uses.
     std::string certificate;  // CertificateValidity::problem().
 };

@@ -1,20 +1,16 @@
 #pragma once
 
-// Sends what a node's recorder and counters hold to an OTLP receiver, on the node's own loop: HTTP/protobuf, one
-// request at a time per signal, over one kept-alive connection.
+// Exports a node's spans, logs and metrics over OTLP/HTTP with protobuf. It runs on the node's own loop.
 //
 // Rules
-//  1. Nothing here delays the node: records wait in the recorder, which is bounded and drops the oldest; at most one
-//     batch per signal is encoded or in flight; a slow or silent receiver costs one timeout at a time.
-//  2. An idle node does not wake for the exporter: a batch timer runs only while something waits (schedule delay), and
-//     metrics have their own interval.
-//  3. Retry: on a transport error, 429, 502, 503 and 504 with exponential backoff and jitter, honouring Retry-After,
-//     for five minutes a batch; other answers drop the batch, counted by cause (OTLP 1.x, "Failures";
-//     exporter_lane.hpp).
-//  4. stop() sends what waits, then the last metrics, and is over after `limit` at the latest, whatever the receiver
-//     does. Afterwards nothing is sent any more.
-//  5. Signals that go to one server share one connection and take turns on it.
-//  6. The exporter writes to the log only when a signal stops or begins to arrive: its own trouble must not feed it.
+//  1. Exporting never delays the node. Records wait in the recorder, which drops the oldest when it is full. Each
+//     signal has at most one batch in flight.
+//  2. The batch timer runs only while records wait, so an idle node wakes only at the interval of metrics.
+//  3. Transport errors, 429, 502, 503 and 504 are retried for five minutes, with jittered exponential backoff and
+//     Retry-After. Any other failure drops the batch and is counted by cause (OTLP 1.x, "Failures"; exporter_lane.hpp).
+//  4. stop() sends the waiting records and then the last metrics, for at most `limit`. Nothing is sent afterwards.
+//  5. Signals with the same server take turns on one persistent connection.
+//  6. The exporter logs only when a signal starts or stops failing, so that it does not feed itself.
 
 #include <cstdint>
 #include <functional>

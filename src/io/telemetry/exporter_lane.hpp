@@ -1,23 +1,20 @@
 #pragma once
 
-// One signal's way to its receiver: takes a batch when it is time, sends it, tries again, gives up. At most one batch
-// lives in a lane; what comes meanwhile waits where it came from.
+// Exports one signal: it takes a batch when that is due, sends it, and retries it. A lane holds one batch at a time;
+// newer records wait at their source.
 //
 // States: idle -> scheduled (a timer) -> sending -> idle, or -> backing_off (a timer) -> sending.
 //
 // Rules
-//  1. A batch goes when `delay` has passed since the first record waited, or at once when a full batch waits.
-//  2. Tried again are failures of transport and 429, 502, 503, 504 (OTLP 1.x, "Failures"): first after kRetryFirst,
-//     doubling to kRetryMax, jittered by a quarter. The doubling goes on from batch to batch until one arrives, so that
-//     an absent receiver costs two wake-ups a minute. Retry-After in seconds or as a date is honoured, up to
-//     kRetryAfterMax.
-//  3. A batch is given up when it is older than kBatchAgeMax and failed once more; any other answer drops it at once.
-//  4. A periodic lane (metrics: cumulative values) replaces a batch that is older than one period by a new one: nothing
-//     is lost but a point of the curve.
+//  1. A batch is sent when its first record has waited for `delay`, or as soon as it is full.
+//  2. Transport errors, 429, 502, 503 and 504 are retried (OTLP 1.x, "Failures"). The backoff doubles from kRetryFirst
+//     to kRetryMax, with a jitter of a quarter, and carries over between batches. So an absent receiver costs two
+//     wake-ups a minute. Retry-After is honoured up to kRetryAfterMax.
+//  3. A batch older than kBatchAgeMax is dropped at its next failure. Any other error drops it at once.
+//  4. Metrics are cumulative, so their lane replaces a batch that is older than one period. Only a data point is lost.
 //  5. Timers may be late by an eighth, at most a second, to share wake-ups.
-//  6. flush(): no more delays. Batches go until nothing waits, a periodic lane's last one included; a failure of
-//     transport ends the lane; 429, 502, 503 and 504 are tried again from kFlushRetryFirst on. Its owner limits the
-//     time.
+//  6. After flush(), batches are sent without delay until nothing waits. A transport error then ends the lane, and the
+//     four status codes are retried from kFlushRetryFirst on. The owner limits the time.
 
 #include <cstdint>
 #include <functional>

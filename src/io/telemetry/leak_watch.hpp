@@ -1,9 +1,9 @@
 #pragma once
 
-// The invariants of what a node's edge holds (timers, watches, clients) and of what its process holds (descriptors,
-// sockets, threads), beside those that the stack judges itself; and the issue that a broken invariant of either is.
+// Checks the leak limits (telemetry/leak_limits.hpp) of a node's timers, watches and clients, and of the process's
+// descriptors, sockets and threads. It raises a health issue if one of these, or one of the stack's own, is exceeded.
 //
-// Judged in turns that the node has anyway. Only a breach that nobody knows of yet costs a timer.
+// The checks run in turns that happen anyway. Only an unreported breach needs a timer.
 
 #include <deque>
 #include <functional>
@@ -44,7 +44,7 @@ private:
     const telemetry::Ledger& node_;
     telemetry::Recorder* recorder_;
     std::function<void()> wake_;
-    ProcessLife life_{telemetry::Kind::node};
+    ProcessLedgerEntry ledger_entry_{telemetry::Kind::node};
     telemetry::LeakLimits leak_limits_;
     std::deque<stack::Event> events_;
     std::optional<TaskId> timer_;

@@ -1,6 +1,6 @@
 #pragma once
 
-// Runs no load: remembers what was asked for.
+// A fake load runner that only records its calls.
 
 #include <vector>
 

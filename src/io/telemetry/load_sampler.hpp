@@ -1,7 +1,7 @@
 #pragma once
 
-// The load of this process, and of no other: CPU time since the last sample, and resident memory. It has no timer: the
-// host samples at most once an interval, when it is awake anyway.
+// Samples this process's CPU time and resident memory. It has no timer; the host calls it at most once per interval,
+// when it is awake anyway.
 
 #include <cstdint>
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// All metrics of one node for the exporter: what its counters, its stack and the kernel's accounting of its process
-// say.
+// Collects all metrics of a node for the exporter, from its counters, its stack and the kernel's accounting of the
+// process.
 
 #include <vector>
 

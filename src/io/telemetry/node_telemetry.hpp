@@ -1,7 +1,7 @@
 #pragma once
 
-// A node's telemetry at the edge: its clock, its recorder, and the exporter that empties it. Made before anything else
-// of the node, so that the first span can begin; the exporter starts when the node knows who it is.
+// A node's clock, recorder and exporter. It is created before the rest of the node, so that the first span can begin.
+// The exporter starts once the node's identity is known.
 
 #include <functional>
 #include <memory>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The grammars of OTEL_* values: pure functions from text.
+// Parsers for the values of OTEL_* variables.
 
 #include <cstdint>
 #include <optional>

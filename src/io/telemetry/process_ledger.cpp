@@ -22,7 +22,7 @@ namespace grapevine::io {
 namespace {
 
 using telemetry::Kind;
-using telemetry::Life;
+using telemetry::LedgerEntry;
 
 bool is_socket(int fd) {
     struct stat info{};
@@ -64,9 +64,9 @@ bool is_loop_fd(int fd) {
 }
 
 struct OpenDescriptor {
-    Life life;
-    Life socket;
-    Life what;
+    LedgerEntry ledger_entry;
+    LedgerEntry socket;
+    LedgerEntry what;
     bool inherited = false;
 };
 
@@ -81,9 +81,9 @@ public:
     }
 
     void enter(int fd, bool inherited, std::optional<Kind> what = std::nullopt) {
-        OpenDescriptor fresh{Life(ledger_, Kind::descriptor), {}, {}, inherited};
-        if (what) fresh.what = Life(ledger_, *what);
-        if (is_socket(fd)) fresh.socket = Life(ledger_, Kind::socket);
+        OpenDescriptor fresh{LedgerEntry(ledger_, Kind::descriptor), {}, {}, inherited};
+        if (what) fresh.what = LedgerEntry(ledger_, *what);
+        if (is_socket(fd)) fresh.socket = LedgerEntry(ledger_, Kind::socket);
         erase(fd);
         fds_.emplace(fd, std::move(fresh));
         inherited_fds_ += inherited ? 1 : 0;
@@ -109,7 +109,7 @@ public:
 private:
     std::map<int, OpenDescriptor> fds_;
     std::uint64_t inherited_fds_ = 0;  // Counted ahead: each node of the process asks, and each has a descriptor.
-    std::vector<Life> threads_;
+    std::vector<LedgerEntry> threads_;
 };
 
 // Never destroyed: descriptors are closed until the very end of the process.
@@ -163,21 +163,21 @@ void LibraryFds::adopt() {
         if (is_loop_fd(fd)) held_.push_back(HeldFd::if_unknown(fd));
 }
 
-ProcessLife::ProcessLife(Kind kind) {
-    locked([&](Table& all) { life_ = Life(all.ledger_, kind); });
+ProcessLedgerEntry::ProcessLedgerEntry(Kind kind) {
+    locked([&](Table& all) { ledger_entry_ = LedgerEntry(all.ledger_, kind); });
 }
 
-ProcessLife::ProcessLife(ProcessLife&& other) noexcept {
-    locked([&](Table&) { life_ = std::move(other.life_); });
+ProcessLedgerEntry::ProcessLedgerEntry(ProcessLedgerEntry&& other) noexcept {
+    locked([&](Table&) { ledger_entry_ = std::move(other.ledger_entry_); });
 }
 
-ProcessLife& ProcessLife::operator=(ProcessLife&& other) noexcept {
-    locked([&](Table&) { life_ = std::move(other.life_); });
+ProcessLedgerEntry& ProcessLedgerEntry::operator=(ProcessLedgerEntry&& other) noexcept {
+    locked([&](Table&) { ledger_entry_ = std::move(other.ledger_entry_); });
     return *this;
 }
 
-ProcessLife::~ProcessLife() {
-    locked([&](Table&) { life_ = Life(); });
+ProcessLedgerEntry::~ProcessLedgerEntry() {
+    locked([&](Table&) { ledger_entry_ = LedgerEntry(); });
 }
 
 ConnectionRoom::ConnectionRoom(std::uint64_t most) : most_(most) {

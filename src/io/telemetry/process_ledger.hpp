@@ -1,14 +1,12 @@
 #pragma once
 
-// The ledger of the process: descriptors, sockets, threads and held data directories, which the kernel counts by
-// process and not by node. `/proc/self/fd` and `/proc/self/task` must show the same numbers.
+// Counts the process's descriptors, sockets, threads and locked data directories, to detect leaks. The counts must
+// match `/proc/self/fd` and `/proc/self/task`.
 //
-// 1. What was open before the first question is counted as inherited: standard input and output, and whatever the
-//    parent left open.
-// 2. Descriptors are known by number, so that nothing is counted twice, whoever tells of it: io::Fd, and those who
-//    own descriptors that a library opened (HeldFd, LibraryFds).
-// 3. Safe from any thread: nodes on different loops share the process. That is also why there is one for all: the
-//    kernel's table, which this mirrors, is one for all.
+//  1. Descriptors that were open before the first call, such as the standard streams, count as inherited.
+//  2. Descriptors are tracked by number, so none is counted twice. io::Fd registers its own, and HeldFd and LibraryFds
+//     those that a library opened.
+//  3. It is global and thread-safe, because all nodes of a process share the kernel's table of descriptors.
 
 #include <cstdint>
 #include <optional>
@@ -52,17 +50,17 @@ private:
 };
 
 // What is no descriptor, for as long as this lives.
-class ProcessLife {
+class ProcessLedgerEntry {
 public:
-    explicit ProcessLife(telemetry::Kind kind);
-    ProcessLife(ProcessLife&& other) noexcept;
-    ProcessLife& operator=(ProcessLife&& other) noexcept;
-    ProcessLife(const ProcessLife&) = delete;
-    ProcessLife& operator=(const ProcessLife&) = delete;
-    ~ProcessLife();
+    explicit ProcessLedgerEntry(telemetry::Kind kind);
+    ProcessLedgerEntry(ProcessLedgerEntry&& other) noexcept;
+    ProcessLedgerEntry& operator=(ProcessLedgerEntry&& other) noexcept;
+    ProcessLedgerEntry(const ProcessLedgerEntry&) = delete;
+    ProcessLedgerEntry& operator=(const ProcessLedgerEntry&) = delete;
+    ~ProcessLedgerEntry();
 
 private:
-    telemetry::Life life_;
+    telemetry::LedgerEntry ledger_entry_;
 };
 
 // Connections that the program has beside its nodes, at most so many while this lives, each with a descriptor, a

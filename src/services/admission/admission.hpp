@@ -1,7 +1,7 @@
 #pragma once
 
-// The admission service: keeps a closed mesh closed. It judges hellos, digests and gossip for the kernel, spreads lists
-// of revocations, and puts out whoever is not admitted any more. mesh_admission.hpp has the rules.
+// The admission service keeps a closed mesh closed. It checks hellos, digests and gossip for the kernel, spreads
+// revocation lists, and expels peers whose admission has ended. mesh_admission.hpp has the rules.
 
 #include <functional>
 #include <map>

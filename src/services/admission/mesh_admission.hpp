@@ -1,38 +1,33 @@
 #pragma once
 
-// Who may be in this node's mesh, composed: the gatekeeper, what stands on each grant, and which peers the mesh's topic
-// is spoken with.
+// Applies the decisions of admission::Gatekeeper to a node: which peers may have sessions, digests and gossip links. In
+// this file a ticket is an admission ticket, and a *grant* is the record that one was accepted.
 //
-// Rules, with their reasons:
-//  1. An open mesh asks nobody for a ticket and keeps nothing here: who names the mesh is a member, who names another
-//     one a visitor.
-//  2. In a closed mesh a peer is what its ticket makes it: whoever names the mesh must be admitted as a member, whoever
-//     names another one as a visitor. A node of another mesh that this node dialled is its host: it is asked, and may
-//     ask nothing itself.
-//  3. The topic of a closed mesh is spoken with acquaintances only. Everybody who knows the mesh's name can compute the
-//     topic and send a Join, and HyParView answers with ids; so before the first message of the topic goes to a peer,
-//     both say hello on a session, and each judges the other's ticket. Messages wait for that, at most kHeldMessagesMax
-//     for each of kIntroductionsMax peers. What comes from a peer without a grant is dropped unread, and the peer cut
-//     off, before anything was said to it.
-//  4. An acquaintance lasts as long as the link, since a peer that restarted knows nobody. One that the other side
-//     began is as good, and so is whoever speaks with a grant: it has judged this node, or it would not speak.
-//  5. A grant lasts while something stands on it: an entry of the directory, a session, an acquaintance. The gatekeeper
-//     is told when the last one is gone.
-//  6. A member's grant may rest on its digest (the directory asks, for each digest) or on its hello.
-//  7. Wall time is asked for where a ticket is judged, and nowhere else.
-//  8. A hello to a peer of another mesh shows the ticket for that mesh, if there is one. In a closed mesh a peer whose
-//     mesh is not known is taken for one of ours; a node of an open mesh that has one such ticket shows it to all who
-//     are not of its mesh: a ticket is no secret.
-//  9. For other closed meshes the backbone says by which authority they are closed; their gateways and members are
-//     judged by that authority's tickets. Their revocations are not known here: who was put out of its mesh can be
-//     found until its digest is stale, and its own mesh does not answer for it.
-// 10. A mesh changes its authority in three steps, each of which may take as long as it likes: every node trusts the
-//     new one as well; every node gets a ticket of the new one, which it shows from then on; every node distrusts the
-//     old one. After the first step each node admits whoever has a ticket of either, so that nobody is put out in
-//     between.
-// 11. The application's topics are for the admitted, too. Its protocols are for members, and for visitors while they
-//     have a session. A relay that the node serves is for whoever shows a ticket. Only what AdmissionConfig::open
-//     names, and the backbone of a gateway, is open to strangers.
+// Rules
+//  1. An open mesh asks for no tickets and keeps no state here. A peer that names this mesh is a member, and any other
+//     is a visitor.
+//  2. In a closed mesh, a peer needs a ticket for its role, member or visitor. A node of another mesh that we dialled
+//     is a *host*: it answers us, but may not send requests.
+//  3. Anybody can compute a mesh's topic from its name, and HyParView answers a Join with ids. So a closed mesh gossips
+//     only with *acquaintances*, peers with which it has exchanged hellos and tickets. Up to kHeldMessagesMax messages
+//     for each of kIntroductionsMax peers wait for that. Gossip from a peer without a grant is dropped unread, and the
+//     peer is disconnected.
+//  4. An acquaintance ends with its link, because the peer may have restarted. Either side can begin it. A peer with a
+//     grant that sends gossip is an acquaintance too, since it must have checked this node.
+//  5. A grant is released when no directory entry, session or acquaintance needs it any more.
+//  6. A member's grant comes from the ticket in its digest or in its hello.
+//  7. The wall clock is read only to check a ticket.
+//  8. A hello to another mesh carries the ticket for that mesh, if there is one. A closed mesh assumes that a peer of
+//     unknown mesh is its own. A node of an open mesh with one such ticket shows it to all outsiders; tickets are not
+//     secret.
+//  9. The authorities of other closed meshes come from the backbone, and their gateways and members are checked against
+//     them. Their revocations are not known here. So an expelled node can be found until its digest is stale, although
+//     its mesh no longer returns it in lookups.
+// 10. A mesh changes its authority in three steps, with no time limit. Every node trusts the new authority too; then
+//     every node gets a new ticket; then every node distrusts the old authority. Nobody is expelled in between.
+// 11. The application's topics are for admitted peers only. Its protocols are for members, and for visitors that have a
+//     session. A served relay is for clients that show a ticket. Strangers can use only what AdmissionConfig::open
+//     names, and a gateway's backbone.
 
 #include <array>
 #include <cstddef>

@@ -1,6 +1,7 @@
 #pragma once
 
-// What the admission service offers to other services: who is admitted, and what this node shows of itself.
+// The interface that the admission service offers to other services: who is admitted, and this node's own admission
+// tickets.
 
 #include <functional>
 #include <optional>

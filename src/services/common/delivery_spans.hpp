@@ -1,19 +1,19 @@
 #pragma once
 
-// Tells of messages and of queries where somebody is, as spans: one trace from who sends through whoever was asked to
-// the handler, and back.
+// Creates the spans of deliveries and name lookups. One trace runs from the sender, through any gateways that are
+// asked, to the handler and back.
 //
 // Rules
-//  1. mesh.deliver lasts from a message's submission to its outcome; its context travels with the message. mesh.handle,
-//     its child at the other end, lasts from the hand-over to the answer, whose context is linked here.
-//  2. mesh.resolve lasts from a query to its outcome; it is a child of the message that waits for the answer. Who is
-//     asked answers within mesh.resolve.answer, and whom it asks in its turn is part of that.
-//  3. A node may send ten thousand messages a second: no more of them begin a trace than kBegun says, so that tracing
-//     costs nothing where it matters. At the other ends only what carries a context is told. Spans that are open are
-//     bounded by kOpenMax of each kind; what is more is not told.
-//  4. mesh.publish is the moment of an own announcement, whose context travels with it; mesh.publish.fetch lasts at
-//     each receiver from the announcement until the content is here, or missed.
-//  5. Without a recorder, or where the filter refuses, each call costs a branch or two.
+//  1. mesh.deliver lasts from a message's submission to its outcome, and its context travels with the message. Its
+//     child mesh.handle, at the receiver, lasts from the call of the handler to the answer. The sender links to that
+//     span.
+//  2. mesh.resolve covers a lookup, as a child of the message that waits for it. The gateway answers in
+//     mesh.resolve.answer, which includes any lookup that it makes in turn.
+//  3. A node may send ten thousand messages a second, so kBegun limits how many start a trace. Receivers trace only
+//     messages that carry a context. At most kOpenMax spans of each kind are open; further ones are not recorded.
+//  4. mesh.publish marks an own announcement, and its context travels with it. At each receiver, mesh.publish.fetch
+//     lasts until the content has arrived or is missed.
+//  5. Without a recorder, or if the filter refuses a span, a call costs a branch or two.
 
 #include <cstddef>
 #include <functional>

@@ -144,7 +144,7 @@ bool ByteStreams::say(const base::EndpointId& peer, const wire::Outcome& outcome
     return true;
 }
 
-// The last words where it is no acknowledgement.
+// Any outcome but an acknowledgement ends the stream.
 void ByteStreams::answer(const Key& key, const wire::Outcome& outcome) {
     const bool is_last = outcome.code != wire::OutcomeCode::acknowledged;
     (void)transport_.write(key, wire::encode(outcome), is_last ? node::Last::yes : node::Last::no);

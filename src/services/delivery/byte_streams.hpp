@@ -1,21 +1,21 @@
 #pragma once
 
-// Streams of bytes that were opened by name, each on a QUIC stream of its own of a session of the mesh service.
+// Carries the byte streams that applications open by name. Each has its own QUIC stream on a session of the mesh
+// protocol.
 //
 // Rules
-//  1. OpenStream begins the stream, an Outcome answers it, and raw bytes follow both ways once that is `acknowledged`.
-//     Whoever says anything in between, or anything else, loses its session.
-//  2. Until it is open a stream is a message of the outbox or inbox, which decide how that ends. It opens here when the
-//     outbox says so (ours), or with the Outcome that the inbox says (a peer's). One that is given up before it has an
-//     outcome is over with its QUIC stream: the outbox is told so, for the sake of its window.
-//  3. Flow control is QUIC's: what is received is credited when the application consumed it, and write() takes what the
-//     send buffer has room for. A peer that never reads costs one send buffer, one that is never read one window.
-//  4. An open stream ends once, for the application: when both sides have finished, when either side resets it (which
-//     ends both directions), with its session, or when the node leaves. A session with a stream is in use.
-//  5. At most kByteStreamsOfPeer of one peer, and kByteStreamsMax of all, are asked for or open; more are `busy`.
-//     So the streams of a peer leave a third of the window of its connection to messages, whoever does not read.
-//  6. A stream that does not say whom it is for within kStreamHeadMax, or gets no answer within the longest deadline of
-//     a message, is reset.
+//  1. The opener sends OpenStream, and the receiver answers with an Outcome. If that is `acknowledged`, raw bytes
+//     follow in both directions. Anything else ends the session.
+//  2. Until it is open, a stream is treated as a message by the outbox and the inbox, which decide its outcome. If it
+//     is abandoned before that, its QUIC stream ends, and the outbox is told so that it can free its window.
+//  3. Flow control is QUIC's. Received bytes are credited when the application has consumed them, and write() takes
+//     what fits into the send buffer. So a stalled stream costs one send buffer and one window.
+//  4. The application sees exactly one end of an open stream: when both sides have finished, when either resets it,
+//     when its session ends, or when the node leaves. A session with an open stream is not idle.
+//  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are pending or open. Further ones get `busy`. So
+//     stalled streams leave a third of the connection's window to messages.
+//  6. A stream is reset if its first frame does not come within kStreamHeadMax, or if it has no outcome within the
+//     longest deadline of a message.
 
 #include <cstddef>
 #include <cstdint>
@@ -52,7 +52,7 @@ enum class ByteStreamState : std::uint8_t {
     reading,  // A peer's: its OpenStream is not whole.
     asked,    // No outcome yet.
     open,
-    over,  // For the application; QUIC still has words to say.
+    over,  // For the application; QUIC has not closed the stream yet.
 };
 struct ByteStreamCarrier : StreamCarrier {
     StreamSide side = StreamSide::ours;

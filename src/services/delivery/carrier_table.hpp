@@ -1,7 +1,7 @@
 #pragma once
 
-// QUIC streams that each carry one message of delivery, or one stream by name: the table of them, their deadlines, and
-// how they are given up. byte_streams.hpp and payload_streams.hpp say what happens on them.
+// The table of the QUIC streams that each carry one large message or one byte stream, with their deadlines.
+// byte_streams.hpp and payload_streams.hpp have the protocols.
 
 #include <cstddef>
 #include <cstdint>
@@ -33,7 +33,7 @@ struct StreamCarrier {
     bool fin_in = false;    // The peer has finished.
     bool answered = false;  // Ours has its outcome.
     std::optional<base::TimePoint> due;
-    telemetry::Life life;
+    telemetry::LedgerEntry ledger_entry;
 };
 struct StreamFaults {
     std::uint64_t timeouts = 0, violations = 0, unknown_frames = 0;
@@ -68,7 +68,7 @@ protected:
     Carrier& add(const Key& key, const base::EndpointId& peer) {
         Carrier& carrier = carriers_[key];
         carrier.peer = peer;
-        carrier.life = telemetry::Life(ledger_, telemetry::Kind::byte_stream);
+        carrier.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::byte_stream);
         return carrier;
     }
     void set_due(const Key& key, Carrier& carrier, std::optional<base::TimePoint> due) {

@@ -27,7 +27,7 @@ struct DeliveryCame {
     base::EndpointId peer;
     wire::DeliveryFrame frame;
 };
-// In the peer's place, where its word will not come, of a message that has ended here: the outbox frees its window.
+// The peer will send no outcome for this message, which has ended here. The outbox frees its window.
 inline DeliveryCame outcome_of_ended(const base::EndpointId& peer, delivery::MessageSequence message) {
     return {peer, wire::Outcome{message, wire::OutcomeCode::deadline, {}, {}, {}}};
 }

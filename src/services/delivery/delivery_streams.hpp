@@ -1,18 +1,18 @@
 #pragma once
 
-// Carries the frames of delivery (wire/delivery.hpp) on sessions of the mesh service.
+// Carries small messages and their outcomes (wire/delivery.hpp) on sessions of the mesh protocol.
 //
 // Rules
-//  1. To each peer that the outbox needs, one stream of a session that we dialled: it begins with the first Deliver,
-//     and outcomes and windows come back on it. Until the first window comes the peer takes kFirstWindow.
-//  2. What a peer sends comes on a stream that it opened. One a peer counts: the newest. An outcome for a peer without
-//     a stream is dropped: the sender asks again.
-//  3. A frame that has no place on its side of a stream, or breaks a rule of the wire, ends the session.
-//  4. Whoever delivers, or opens a stream (byte_streams.hpp), is a sender to the inbox until that delivery stream ends,
-//     or the session: one a peer, the newest.
-//  5. Bytes that a stream does not take wait here. To a peer these are at most what its window lets the outbox write.
-//     Of answers, which a peer can have repeated as often as it likes, at most kAnswerBytesMax wait for one peer;
-//     who does not read that much loses its session. All peers together have the limit of held_bytes.hpp.
+//  1. Messages to a peer use one stream, on a session that we dialled. It begins with the first Deliver, and outcomes
+//     and window updates come back on it. The window starts at kFirstWindow.
+//  2. A peer's messages come on a stream that it opened, and only its newest one counts. An outcome for a peer without
+//     a stream is dropped; the sender asks again.
+//  3. A malformed frame, or one in the wrong direction, ends the session.
+//  4. A peer that sends a message or opens a byte stream is a sender in the inbox, until its delivery stream or its
+//     session ends.
+//  5. Bytes that QUIC does not accept are buffered here. The peer's window bounds our messages. A peer can have
+//     outcomes repeated at will, so its session ends if more than kAnswerBytesMax of them are unread. held_bytes.hpp
+//     limits the total.
 
 #include <cstddef>
 #include <cstdint>

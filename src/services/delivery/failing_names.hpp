@@ -1,14 +1,14 @@
 #pragma once
 
-// The names to which this node's messages keep failing, for its health.
+// Tracks the names to which this node's messages keep failing, for its health.
 //
-// Rules, with their reasons:
-//  1. A message fails if no handler answered it. A handler that reports an error was reached, and a message that was
-//     cancelled or too large says nothing about its receiver.
-//  2. A name is failing once kFailuresMin messages in a row have failed over kFailingAfter at least. A node that is
-//     restarted is back sooner, and a name that was mistyped once is no issue.
-//  3. That ends with the first message that is answered, or kFailingFor after the last one that was not.
-//  4. At most kFailingNamesMax names are followed. The one with the fewest failures makes room.
+// Rules
+//  1. A message fails if no handler answered it. A handler's error is an answer. Cancelled and oversized messages are
+//     ignored.
+//  2. A name is failing after kFailuresMin failures in a row that span at least kFailingAfter. So neither a restart of
+//     the receiver nor one mistyped name is an issue.
+//  3. It stops failing at the first answer, or kFailingFor after the last failure.
+//  4. At most kFailingNamesMax names are tracked. The one with the fewest failures is dropped first.
 
 #include <cstddef>
 #include <cstdint>

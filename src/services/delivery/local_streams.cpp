@@ -14,7 +14,7 @@ void LocalStreams::on_handle(const delivery::Handle& handle) {
     forget(message);
     if (pipes_.size() >= kByteStreamsMax) return;
     Pipe& pipe = pipes_[message];
-    pipe.life = telemetry::Life(ledger_, telemetry::Kind::byte_stream);
+    pipe.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::byte_stream);
     pipe.ends[0].ref = ByteStreams::ref_of(message);
     pipe.ends[1].ref = ByteStreams::ref_of(handle.handle);
     for (const End& end : pipe.ends)

@@ -1,10 +1,9 @@
 #pragma once
 
-// Streams that a node opened by a name that means itself: two ends in one process, without a session. For the
-// application they are as those of byte_streams.hpp: asked for, answered, open, and over once at each end.
+// Byte streams from a node to itself, which need no session. To the application they behave like those of
+// byte_streams.hpp.
 //
-// An end takes at most kLocalWindow that its other end has not consumed. Pipes are bounded by kByteStreamsMax; what is
-// more is lost as soon as it is answered.
+// Each direction buffers at most kLocalWindow. Beyond kByteStreamsMax, a new stream is lost as soon as it is accepted.
 
 #include <array>
 #include <cstddef>
@@ -51,7 +50,7 @@ private:
     struct Pipe {
         std::array<End, 2> ends;  // Ours, theirs.
         bool open = false;
-        telemetry::Life life;
+        telemetry::LedgerEntry ledger_entry;
     };
     struct Place {
         Pipe* pipe = nullptr;

@@ -1,21 +1,19 @@
 #pragma once
 
-// Delivery in a mesh: outbox and inbox, with the directory to say who is meant by a name. delivery.hpp carries out what
-// they want.
+// Combines the outbox and the inbox, and resolves the names of receivers in the directory. delivery.hpp carries out the
+// effects.
 //
 // Rules
-//  1. A name means members of a mesh: one of them ("mesh1.broker.239dc9", or its id in full), or any of a type
-//     ("mesh1.broker"), of which those under suspicion and those over their budgets come last. The directory knows the
-//     own mesh; who is meant by the name of another one is asked elsewhere.
-//  2. An id in full that the directory does not hold may still be dialled: whoever knows an address of it delivers.
-//  3. A node is an instance of its type like any other: a message to itself goes through outbox and inbox as a peer's
-//     does. Its session to itself is up from the first use on, and never goes down.
-//  4. Who died is told to the outbox: what was written to it ends at once instead of at its deadline. Who says goodbye
-//     still answers what crossed the goodbye on its way: it counts as gone when its session ends, at most kGoodbyeMax
-//     later.
-//  5. Messages of other services end like all others, but are not reported to the application.
-//  6. Six digits are 24 bits: a key with the same ones is made in minutes. So the first node that a name with digits
-//     meant is remembered, for the last kPinnedNamesMax names. For any other node, this name is then ambiguous.
+//  1. A name means one member ("mesh1.broker.239dc9", or a full id) or any member of a type ("mesh1.broker"). Members
+//     that are suspected or over their budget come last. Names in other meshes go to the lookup service.
+//  2. A full id that is not in the directory is still dialled, if an address is known.
+//  3. A node can be its own receiver. Such a message passes the outbox and the inbox like any other, on a session that
+//     never ends.
+//  4. Messages to a peer that has died end at once, not at their deadline. A leaving peer still answers messages that
+//     crossed its goodbye, so it counts as gone when its session ends, or after kGoodbyeMax.
+//  5. The messages of other services are not reported to the application.
+//  6. Six hex digits are only 24 bits, and a colliding key can be made in minutes. So the last kPinnedNamesMax names
+//     with digits are pinned to the node that they first meant. For any other node such a name is ambiguous.
 
 #include <map>
 #include <optional>
@@ -38,7 +36,7 @@ inline constexpr base::Duration kGoodbyeMax = std::chrono::milliseconds(1500);  
 
 inline constexpr std::size_t kPinnedNamesMax = 16384;  // Only the application adds to them.
 
-// By its own word.
+// By its own report.
 bool is_over_budget(const wire::Load& load);
 
 class MeshDelivery {

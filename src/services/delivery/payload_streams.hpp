@@ -1,20 +1,19 @@
 #pragma once
 
-// Messages whose payload does not fit a frame: each on a QUIC stream of its own of a session of the mesh service.
+// Carries messages that are too large for a frame. Each has its own QUIC stream on a session of the mesh protocol.
 //
 // Rules
-//  1. DeliverLarge begins the stream, the payload follows as raw bytes, then the end of that direction. The Outcome
-//     comes back on the same stream, and may come before the payload is whole: then the rest is not sent.
-//  2. The sender keeps no copy: what is written comes from the outbox, piece by piece, for as long as the message has
-//     no outcome there. At most kPayloadsAtOnce are written on one session; the others wait in line, and count as
-//     written.
-//  3. A receiver reads a payload only when the inbox asked for it, and then as fast as it comes, so that payloads hold
-//     no part of a connection's window. Of others it reads no more than has come, and tells the sender to stop.
-//  4. A payload that is shorter or longer than announced, a second announcement on one session, and a stream that ends
-//     without its outcome cost the session: what was written on it is lost, and the outbox reckons in sessions.
-//     One that its sender gives up is over with its stream: the outbox is told so, for the sake of its window.
-//  5. A stream that does not say what it carries within kStreamHeadMax, or has no outcome within the longest deadline
-//     of a message, is reset.
+//  1. The sender writes DeliverLarge, the raw payload and FIN. The Outcome comes back on the same stream. If it comes
+//     early, the rest of the payload is not sent.
+//  2. The payload is read from the outbox piece by piece, without another copy. A session carries kPayloadsAtOnce at a
+//     time. The others wait, and count as written.
+//  3. The receiver reads a payload only if the inbox has accepted it, and then as fast as it arrives, so payloads do
+//     not block the connection's window. It stops all others with STOP_SENDING.
+//  4. The session is ended by a payload of the wrong length, a duplicate on the same session, or a stream that ends
+//     without an outcome. If the sender abandons a payload, only its stream ends, and the outbox is told so that it can
+//     free its window.
+//  5. A stream is reset if its first frame does not come within kStreamHeadMax, or if it has no outcome within the
+//     longest deadline of a message.
 
 #include <cstddef>
 #include <cstdint>
@@ -51,7 +50,7 @@ enum class PayloadState : std::uint8_t {
     receiving,  // A peer's.
     writing,    // Ours.
     waiting,    // For the outcome.
-    over,       // QUIC still has words to say.
+    over,       // QUIC has not closed the stream yet.
 };
 struct PayloadCarrier : StreamCarrier {
     PayloadState state = PayloadState::reading;

@@ -195,7 +195,7 @@ void Lookup::drop(fabric::TryId query) {
 }
 
 std::optional<node::Terms> Lookup::terms(const wire::MeshFrame& frame) const {
-    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{admission::FrameClass::question};
+    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{admission::FrameClass::lookup};
     return std::holds_alternative<wire::Resolved>(frame) ? std::optional(node::Terms{}) : std::nullopt;
 }
 

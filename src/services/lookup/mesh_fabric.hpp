@@ -1,14 +1,15 @@
 #pragma once
 
-// A mesh among others: what this node tells the fabric's backbone of its mesh, and where names of other meshes are.
+// Connects the backbone (fabric/backbone.hpp) and the resolver (fabric/resolver.hpp) to the directory of this node's
+// mesh.
 //
 // Rules
-//  1. Members of type kGatewayType are the mesh's gateways; who of them is on duty, each member computes from its
-//     directory (fabric/duty.hpp). So a name of another mesh can be asked about by every member, gateway or not.
-//  2. What is said of the mesh is what the directory says, of this node, too: then all gateways say the same.
-//  3. Gateways of other meshes are remembered, and tried at random while the backbone's topic has no neighbour. The
+//  1. The members of type kGatewayType are the mesh's gateways. Every member computes from its directory which are on
+//     duty (fabric/duty.hpp), so every member can look up names in other meshes.
+//  2. A mesh's summary is made only from the directory, even for this node, so all its gateways send the same.
+//  3. The gateways of other meshes are remembered, and tried at random while the backbone has no neighbour. The
 //     fabric's seeds are tried for ever.
-//  4. Of a closed mesh its gateways say who closed it and show their tickets, and not how many members it has.
+//  4. The summary of a closed mesh holds its authority and the gateway's admission ticket, but no member counts.
 
 #include <optional>
 #include <string_view>

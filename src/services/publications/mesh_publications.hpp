@@ -1,28 +1,24 @@
 #pragma once
 
-// Publications in a mesh: what others announce is judged, what is published here is signed, and pieces of content are
-// asked for and given by requests between nodes.
+// Connects delivery::Publications to a mesh. It signs own announcements, validates those of others, and fetches and
+// serves chunks with requests.
 //
 // Rules
-//  1. An announcement counts if it is of this mesh, well formed, signed, and of somebody who is a member: who holds a
-//     member's grant, or shows a ticket that would give one, since its digest may not have come yet. In an open mesh
-//     everybody is. What is refused is counted by cause. Gossip does not pass on one with a wrong signature, and only
-//     few of those that it does not understand.
-//  2. A piece is asked for by an idempotent request to the peer's id, for kChunkDeadlineMax. Every end but a reply with
-//     bytes in it is none.
-//  3. Queries of peers are answered at once, and not by way of the inbox: each copy is answered anew, so that nothing
-//     needs to be remembered, and services have their queues, and the room for replies, to themselves. In a closed mesh
-//     only members are answered, also if they are visitors besides. What a peer asks for and does not read is bounded
-//     where it is written.
-//  4. Who asks for what is being fetched here is answered when it is here, or missed: gossip spans a mesh in less time
-//     than one fetch takes, and otherwise all nodes but a few would turn to the author. Nobody waits for a fetch that
-//     itself waits for its turn, and each has heard of the content before those who wait for it, so that none wait for
-//     each other. At most kHeldMax queries wait, kHeldOfPeerMax of one peer; what is more is answered at once. They
-//     are forgotten with the session, on which the peer asks again. Each is answered by its own deadline, since it
-//     takes a place in the window of its sender until then; without a piece if the content is not here by then.
-//  5. The own numbers begin at the node's start in milliseconds, so that no life uses those of an earlier one, as long
-//     as it publishes less than a thousand times a second and its clock does not go back.
-//  6. A node that leaves asks for nothing more, and tells nothing more of what it had not fetched. It still gives.
+//  1. An announcement must be for this mesh, well formed and signed. In a closed mesh its author needs a member's grant
+//     or admission ticket; its digest may not have arrived yet. Refusals are counted by cause. Gossip forwards none
+//     with a bad signature, and only a few that it cannot decode.
+//  2. A chunk is fetched with an idempotent request to the peer's id, with a deadline of kChunkDeadlineMax. Any outcome
+//     but a non-empty reply is a failure.
+//  3. Requests for chunks bypass the inbox. Each copy is answered afresh, so they need no state and take no room from
+//     the application's handlers. A closed mesh answers only members. The transport bounds unread replies.
+//  4. A request for content that this node is still fetching is held until the fetch ends. Gossip is faster than a
+//     fetch, so otherwise most nodes would turn to the author. Requests are not held for a fetch that is only queued,
+//     and each provider heard of the content before its clients, so there is no deadlock. At most kHeldMax are held,
+//     kHeldOfPeerMax per peer; others are answered at once. A held request is dropped with its session, and gets an
+//     empty reply before its deadline.
+//  5. Own publications are numbered from the node's start time in milliseconds. So incarnations do not reuse numbers,
+//     provided that the node publishes fewer than a thousand a second and its clock does not go back.
+//  6. A leaving node stops fetching and reporting, but still serves.
 
 #include <array>
 #include <cstddef>

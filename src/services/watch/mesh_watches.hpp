@@ -1,20 +1,21 @@
 #pragma once
 
-// Meshes that this node watches, each through one gateway of it at a time; and the meshes that the fabric has, as a
-// gateway of the own mesh tells them. Sans-IO: whoever owns this finds gateways, opens streams, and says what came.
+// The client side of watching. It follows the directory of each watched mesh through one of its gateways, and the list
+// of meshes through a gateway of the own mesh. It is sans-IO: the owner looks up gateways, opens streams, and passes in
+// what arrives.
 //
 // Rules
-//  1. Who can be watched is asked for by name ("mesh2.gateway"), or, for the list of meshes, those of the own mesh on
-//     duty. They are tried one after another in random order; who failed last comes last, who lied not at all for
-//     kWatchBan.
-//  2. A watch is up from the moment a gateway has told all that it knows, until its stream ends, a rule is broken, or
-//     nothing was heard for kWatchSilence. One that was up for kWatchSettled is followed by the next at once; otherwise
-//     the others of the round are tried, and when there is none left the watch is down, until the next round.
-//  3. Rounds back off from kWatchRetryMin, doubling, to kWatchRetryMax. The next settled one begins anew.
-//  4. What was known stays known while nobody tells.
-//  5. A node on the backbone itself hears of meshes there, and asks nobody.
+//  1. The candidates come from a lookup of "mesh2.gateway", or are the own gateways on duty. They are tried in random
+//     order. The last one that failed comes last, and one that broke the protocol is banned for kWatchBan.
+//  2. A watch is up once its gateway has sent a full snapshot. It ends with the stream, on a protocol error, or after
+//     kWatchSilence. If it was up for kWatchSettled, it is replaced at once. Otherwise the remaining candidates are
+//     tried, and then the watch is down until the next round.
+//  3. Rounds back off from kWatchRetryMin to kWatchRetryMax. A watch that settles resets the backoff.
+//  4. The last known state is kept while a watch is down.
+//  5. A node that is on the backbone learns the list of meshes there.
 //
-// Bounds: kWatchesMax, kWatchGatewaysMax of a round, kWatchBansMax of a watch (full: the oldest goes).
+// The bounds are kWatchesMax watches, kWatchGatewaysMax candidates per round, and kWatchBansMax bans per watch, of
+// which the oldest is dropped.
 
 #include <cstdint>
 #include <deque>

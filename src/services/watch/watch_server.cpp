@@ -128,7 +128,7 @@ directory::Observers WatchServer::observers() const {
     return found;
 }
 
-void WatchServer::add_word(Watcher& watcher, Word word) {
+void WatchServer::add_word(Watcher& watcher, Update word) {
     watcher.words_bytes += cost_of(word.frame);
     watcher.words.push_back(std::move(word));
     if (watcher.words_bytes <= kWatchBehindMax) return;
@@ -202,7 +202,7 @@ void WatchServer::fill(Watcher& watcher, base::TimePoint now, base::Bytes& chunk
     }
     if (watcher.stage == Stage::telling) tell_directory(watcher, now, chunk);
     while (watcher.stage == Stage::whole && !watcher.words.empty() && chunk.size() < kWatchChunk) {
-        Word word = std::move(watcher.words.front());
+        Update word = std::move(watcher.words.front());
         watcher.words.pop_front();
         watcher.words_bytes -= cost_of(word.frame);
         if (auto* told = std::get_if<wire::WatchTold>(&word.frame)) {

@@ -1,21 +1,20 @@
 #pragma once
 
-// A gateway's side of watching: it tells its directory, and the meshes that it knows, to those who opened a stream by
-// name for that (wire/watch.hpp).
+// The gateway's side of watching. It streams its directory, or the list of meshes, to peers that open a stream for that
+// (wire/watch.hpp).
 //
 // Rules
-//  1. A gateway tells its directory to whoever may speak with it: in a closed mesh to members and visitors, by their
-//     grants. It tells meshes to members, while it is on the backbone. All others are refused, with a text that names
-//     no node; each refusal is counted by cause. kWatchersMax in all, and one of each kind a peer: the newer one takes
-//     the place of the older, which may be of a life that has ended without a word.
-//  2. First everything that is known is told, in order of ids, then that this was all; from then on each signed message
-//     that the directory accepts, in the bytes that were signed, and who is removed, with the cause. What changes
-//     meanwhile of those who were told already follows after.
-//  3. A watcher says nothing: one that does is dropped. One that does not read is dropped when kWatchBehindMax wait for
-//     it, or when it took nothing for kWatchStalled.
-//  4. Who has nothing new to hear hears a beat each kWatchBeat.
+//  1. In a closed mesh, the directory is served to members and visitors. The list of meshes is served to members, while
+//     this node is on the backbone. Refusals name no node, and are counted by cause. There are at most kWatchersMax
+//     watchers, and one of each kind per peer. A newer one replaces the older, which may belong to a crashed
+//     incarnation.
+//  2. A stream starts with a snapshot in the order of ids, and a marker of its end. Then come each signed message that
+//     the directory accepts, unchanged, and each removal with its cause. Changes during the snapshot follow it.
+//  3. A watcher that sends anything is dropped. So is one that is kWatchBehindMax behind, or has read nothing for
+//     kWatchStalled.
+//  4. An idle stream gets a heartbeat every kWatchBeat.
 //
-// What a stream did not take comes back (taken), and goes first the next time.
+// The owner reports how much a stream accepted (taken); the rest is sent first next time.
 
 #include <array>
 #include <cstddef>
@@ -107,7 +106,7 @@ public:
     [[nodiscard]] const WatchServerCounters& counters() const { return counters_; }
 
 private:
-    struct Word {
+    struct Update {
         base::TimePoint heard;  // Of a signed message.
         wire::WatchFrame frame;
     };
@@ -117,7 +116,7 @@ private:
         wire::WatchSubject subject = wire::WatchSubject::directory;
         Stage stage = Stage::begin;
         std::optional<base::EndpointId> told;  // All up to this one.
-        std::deque<Word> words;
+        std::deque<Update> words;
         std::size_t words_bytes = 0;
         base::Bytes rest;      // What the stream did not take.
         bool said = false;     // on_taken() is to come.
@@ -131,7 +130,7 @@ private:
                                                     const std::optional<wire::WatchTarget>& target,
                                                     const fabric::Backbone& backbone) const;
     [[nodiscard]] std::optional<OwnStream> watches(const base::EndpointId& peer, wire::WatchSubject subject) const;
-    void add_word(Watcher& watcher, Word word);
+    void add_word(Watcher& watcher, Update word);
     void pump(const OwnStream& stream, Watcher& watcher, base::TimePoint now, ServerEffects& out);
     void fill(Watcher& watcher, base::TimePoint now, base::Bytes& chunk);
     void tell_directory(Watcher& watcher, base::TimePoint now, base::Bytes& chunk);

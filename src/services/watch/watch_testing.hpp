@@ -1,6 +1,6 @@
 #pragma once
 
-// A gateway's watch_server and a watcher, with what is between them in the hands of the test.
+// A test fixture: a watch server and a watcher, with the stream between them under the test's control.
 
 #include <algorithm>
 #include <array>

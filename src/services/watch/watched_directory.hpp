@@ -1,26 +1,24 @@
 #pragma once
 
-// The directory of another mesh, as one gateway of it at a time tells it: a directory::Directory that says nothing
-// itself.
+// A mirror of another mesh's directory, fed by one of its gateways at a time. It is a directory::Directory without an
+// entry of its own.
 //
 // Rules
-//  1. A signed message counts as it does in the own mesh: by its author's signature, for this mesh, newer than what is
-//     known; of a closed mesh admitted. So whoever tells can withhold, and not forge; the dead are so by their
-//     accusers' words.
-//  2. The age of an entry is what the gateway said, and our monotonic time since. A digest that should have been
-//     refreshed by now is passed over. A member that is kept by its links stays until the gateway says that it is gone.
-//  3. Nobody dies and nothing goes stale but within kWatchedFresh of a word of the gateway, when its word is whole:
-//     else a refutation could not be heard. What was known stays, as old as it is. Suspicions end with the gateway's
-//     word.
-//  4. When the word of a gateway is whole, what it did not list goes. What it says is gone goes, too; who is under
-//     suspicion and said to have died does so by the own verdict, which the accusations bring soon.
-//  5. A gateway whose stream has not this form, whose signed messages are not signed or of another mesh, or that says
-//     more than kWatchedRate, has broken a rule, which on_frame() names. What only was repeated, older or not admitted
-//     is passed over: mistakes and delays of others look like that.
-//  6. A digest that was not admitted may have come before the news of its authority, and its author does not repeat it.
-//     So it is kept, and judged again: kWatchedRetries of them in each kWatchBeat.
+//  1. Signed messages are validated as in the own mesh, including admission. So a gateway can withhold but not forge,
+//     and a death needs the signed accusations.
+//  2. An entry's age is what the gateway reported, plus our monotonic time since. A digest that should have been
+//     refreshed by now is ignored. A member that is kept alive by its links stays until the gateway removes it.
+//  3. Entries die or go stale only after a full snapshot, and within kWatchedFresh of the gateway's last frame, because
+//     otherwise a refutation could be missed. Without a gateway, entries stay and suspicions are withdrawn.
+//  4. At the end of a snapshot, the entries that it did not list are removed. So are those that the gateway reports as
+//     gone. A suspected member that it reports as dead is left to our own timeout, which the accusations have started.
+//  5. on_frame() returns an error for a malformed stream, a bad signature, another mesh's message, or a rate above
+//     kWatchedRate. Duplicate, outdated and unadmitted messages are only ignored, because they can be the fault of
+//     others.
+//  6. An unadmitted digest may have arrived before its authority was known, and its author will not repeat it. So it is
+//     kept, and kWatchedRetries of them are checked again in each kWatchBeat.
 //
-// Bounds: kWatchedEntriesMax members, and those of a directory. The key belongs to nobody: a directory has one.
+// It holds at most kWatchedEntriesMax members. Its key is a dummy, which the Directory requires.
 
 #include <map>
 #include <memory>
@@ -101,7 +99,7 @@ private:
     std::optional<base::EndpointId> gateway_;
     bool begun_ = false;
     bool whole_ = false;
-    std::set<base::EndpointId> listed_;                       // Until the word is whole; some of the entries.
+    std::set<base::EndpointId> listed_;                       // The entries of an incomplete snapshot.
     std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // At most kWatchedEntriesMax.
     base::EndpointId retried_;                                // The last one of them,
     base::TimePoint retried_at_;                              // and when.

@@ -6,7 +6,7 @@
 
 #include "base/encoding.hpp"
 #include "chaos/meanwhile.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 #include "command/mesh/mesh_options.hpp"
 
 namespace grapevine::apps {

@@ -1,9 +1,9 @@
 #pragma once
 
-// The battery: tests of a running cluster, by name. Each asks real processes over real connections, and says what it
-// measured, or what is wrong. docs/battery.md tells users what each asserts.
+// The named tests of `grapevine test`, which run against a live cluster. Each reports what it measured or what is
+// wrong. docs/battery.md describes them for users.
 //
-// A new test is a function in one of the *_tests.cpp, its declaration here, and its row in battery.cpp.
+// To add a test, write its function in one of the *_tests.cpp, declare it here, and add a row to battery.cpp.
 
 #include <cstdint>
 #include <optional>

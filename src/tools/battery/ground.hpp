@@ -1,13 +1,14 @@
 #pragma once
 
-// What the tests of the battery stand on: the nodes of a running grapevine up, as anybody meets them, and how well an
-// operation must end there.
+// Gives the tests of `grapevine test` access to the nodes of a running `grapevine up`, and decides when an operation
+// may be retried.
 //
 // Rules
-//  1. In a calm cluster each operation ends well at once, at every node.
-//  2. While the cluster is hurt (chaos/meanwhile.hpp), an operation may fail, within its time. Then it is done again at
-//     the next node, until it ends well, for at most kRepeatMax.
-//  3. An error `invalid` is final in both: a node did what it must never do, such as answering with wrong bytes.
+//  1. Without faults, each operation must succeed at once, on every node.
+//  2. While faults are active (chaos/meanwhile.hpp), an operation may fail by its deadline. It is then retried on the
+//     next node, for at most kRepeatMax.
+//  3. The error `invalid` is always final. It means that a node did something forbidden, such as answering with wrong
+//     bytes.
 
 #include <cstdint>
 #include <filesystem>

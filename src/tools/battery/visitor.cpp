@@ -54,7 +54,8 @@ Visitor::~Visitor() {
     endpoint_.flush(visitor_clock(), [this](const quic::Transmit& batch) { socket_->send(batch); });
 }
 
-base::Result<std::unique_ptr<Visitor>> Visitor::greet(Host host, const Ticket& ticket, base::Duration patience) {
+base::Result<std::unique_ptr<Visitor>> Visitor::greet(Host host, const IssueAdmissionTicket& ticket,
+                                                      base::Duration patience) {
     std::vector<base::SocketAddr> addrs = host.addr.direct();
     std::erase_if(addrs, [](const base::SocketAddr& addr) { return addr.family != base::IpFamily::v4; });
     if (addrs.empty()) return base::fail(host.name + ": has no IPv4 address");
@@ -70,7 +71,7 @@ base::Result<std::unique_ptr<Visitor>> Visitor::greet(Host host, const Ticket& t
     return visitor;
 }
 
-base::Status Visitor::say_hello(const Ticket& ticket) {
+base::Status Visitor::say_hello(const IssueAdmissionTicket& ticket) {
     auto shown = ticket(endpoint_.id());
     if (!shown) return tl::unexpected(shown.error());
     const auto answer = ask(wire::Hello{1, kOwnMesh, "visitor", rng_.next() | 1U, std::move(*shown)});

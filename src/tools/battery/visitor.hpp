@@ -1,11 +1,11 @@
 #pragma once
 
-// A program that is no node, on the mesh service of one (wire/mesh.hpp): it says hello as a visitor of another mesh,
-// and then whatever a test wants, frame by frame, or byte by byte where no honest program says such a thing. It has a
-// socket and a QUIC endpoint of its own, so that nothing of a node stands between the test and the node that is tested.
+// A raw client of the mesh protocol (wire/mesh.hpp), for tests. It says hello as a visitor from another mesh, and then
+// sends any frames or bytes. It has its own socket and QUIC endpoint, so no node code stands between the test and the
+// node under test.
 //
-// Calls block, each up to the patience that it was given. Errors: `invalid` where the node did what it must never do;
-// anything else may be the fault of the way there, or of its end.
+// Calls block, each up to its timeout. The error `invalid` means that the node did something forbidden. Any other error
+// may be due to the network, or to the node's death.
 
 #include <cstdint>
 #include <functional>
@@ -38,10 +38,11 @@ public:
         wire::EndpointAddr addr;
     };
     // The ticket for a closed mesh, if it is one, made for this id.
-    using Ticket = std::function<base::Result<base::Bytes>(const base::EndpointId&)>;
+    using IssueAdmissionTicket = std::function<base::Result<base::Bytes>(const base::EndpointId&)>;
 
     // Dials the node, and both say hello.
-    static base::Result<std::unique_ptr<Visitor>> greet(Host host, const Ticket& ticket, base::Duration patience);
+    static base::Result<std::unique_ptr<Visitor>> greet(Host host, const IssueAdmissionTicket& ticket,
+                                                        base::Duration patience);
     ~Visitor();
     Visitor(const Visitor&) = delete;
     Visitor& operator=(const Visitor&) = delete;
@@ -89,7 +90,7 @@ private:
     };
 
     Visitor(Host host, std::unique_ptr<io::UdpSocket> socket, base::Duration patience);
-    base::Status say_hello(const Ticket& ticket);
+    base::Status say_hello(const IssueAdmissionTicket& ticket);
     // The next one that comes whole.
     template <typename Frame, typename Reader>
     base::Result<Frame> next_frame(quic::StreamRef stream, Reader& reader);

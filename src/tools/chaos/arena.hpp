@@ -1,7 +1,7 @@
 #pragma once
 
-// What every command needs that hurts or tests a running cluster: the cluster, for itself alone, and an end by Ctrl-C
-// that leaves nothing hurt.
+// Sets up a command that injects faults into a running cluster or tests it: exclusive access to the cluster, and a
+// Ctrl-C that reverts all faults.
 
 #include <csignal>
 #include <cstdint>

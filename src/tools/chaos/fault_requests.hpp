@@ -1,7 +1,7 @@
 #pragma once
 
-// What has to be asked of whom for a fault on real processes: of nodes (docs/control-socket.md, `fault`), and of the
-// supervisor (docs/supervisor.md). Pure, so that it can be tested.
+// Translates a fault into requests to nodes (`fault` in docs/control-socket.md) and to the supervisor
+// (docs/supervisor.md). These are pure functions.
 
 #include <functional>
 #include <string>

@@ -1,9 +1,9 @@
 #pragma once
 
-// What a command that hurts a cluster asks of one node, over its control socket. Calls block, each up to its time.
+// The blocking connection from a chaos command to one node's control socket. Each call has a timeout.
 //
-// A node that did not answer in time may still do so, to a question that nobody remembers. So every socket that was
-// waited for in vain is closed, and the next question opens another.
+// A late answer could be taken for that of the next request. So the socket is closed after a timeout, and the next call
+// opens a new one.
 
 #include <optional>
 #include <string>

@@ -1,11 +1,11 @@
 #pragma once
 
-// Real processes as a cluster that can be hurt (chaos/cluster.hpp): the nodes of a running `grapevine up`, or, where
-// there is none, all nodes of this user that were started with --allow-faults. Whoever runs is known from the
-// supervisor or from the locks of data directories; what a node says comes over its control socket.
+// Implements chaos::Cluster (chaos/cluster.hpp) with real processes. These are the nodes of a running `grapevine up`,
+// or else all of this user's nodes that were started with --allow-faults. The ground truth comes from the supervisor or
+// from the locks of data directories. Nodes are asked through their control sockets.
 //
-// Every fault is a lease of a socket of this process: if it dies, they end by themselves. Ending and stopping processes
-// takes a supervisor, which starts them again.
+// Every fault is tied to a socket of this process, and ends if the process dies. Killing and stopping nodes needs a
+// supervisor, which restarts them.
 
 #include <map>
 #include <memory>
@@ -50,7 +50,7 @@ private:
         pid_t pid = 0;
     };
     struct Line {
-        pid_t pid = 0;  // Of the life that it leads to.
+        pid_t pid = 0;  // Of the incarnation that it leads to.
         std::unique_ptr<NodeLine> line;
     };
 

@@ -3,7 +3,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "io/control/control.hpp"

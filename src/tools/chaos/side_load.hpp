@@ -1,10 +1,10 @@
 #pragma once
 
-// Messages between real nodes while these are hurt: from a node of each mesh to the next mesh, or to its own where
-// there is only one. Each round asks a node to produce a load (docs/control-socket.md, `produce`) and adds up what
-// became of it. A round whose sender is killed has no end: its messages are owed to nobody, and are counted apart.
+// Generates traffic between real nodes while faults are active. One node of each mesh sends to the next mesh, or to its
+// own if there is only one. Each round asks a node for a load (`produce` in docs/control-socket.md), and adds up the
+// outcomes. A round whose sender is killed is counted separately.
 //
-// One thread for each sender; all of them end in stop().
+// Each sender has a thread, and stop() ends them all.
 
 #include <atomic>
 #include <condition_variable>

@@ -1,16 +1,14 @@
 #pragma once
 
-// Alerts of the console, handed to a command or to a URL.
+// Passes the console's alerts to a command or a webhook.
 //
 // Rules
-//  1. Each notice goes to the command once, and is posted to the URL; both are independent. One after the other: the
-//     next waits until the one before has ended, been answered or run out of time (`time_max`, then it is given up, a
-//     command with all that it started).
-//  2. The command is given to /bin/sh. The notice is its stdin as one JSON object, and in its environment:
+//  1. The command and the URL are independent, and each gets one notice at a time. After `time_max` a notice is given
+//     up, and a command is killed with its children.
+//  2. /bin/sh runs the command. The notice is a JSON object on its stdin. It is also in the environment, as
 //     GRAPEVINE_ALERT (begins, ends) and GRAPEVINE_ALERT_ with KIND, SEVERITY, NODE, MESH and TEXT.
 //  3. A URL that does not answer with 2xx is tried kTriesMax times, `try_again` apart.
-//  4. What fails is a warning in the log with its own words. At most kWaitingMax notices wait; those beyond are left
-//     out, which the log says with their number.
+//  4. Failures are logged as warnings. At most kWaitingMax notices wait, and the log says how many more were dropped.
 
 #include <memory>
 #include <string>

@@ -16,7 +16,7 @@
 #include "base/ed25519.hpp"
 #include "base/encoding.hpp"
 #include "cli/json.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 #include "command/mesh/mesh_options.hpp"
 #include "command/shared/programs.hpp"
 #include "console/console.hpp"
@@ -141,8 +141,8 @@ base::Result<std::string> jaeger_of(const cli::Parsed& parsed) {
 }
 
 // The token that changes through the console need: 32 random bytes as hex in <directory>/token, 0600. It stays the same
-// from life to life, so that a link that was printed goes on working; whoever removes the file takes it back. The
-// directory is made 0700 if it is absent. Errors: the file is not ours alone, or is no token.
+// from one incarnation to the next, so that a link that was printed goes on working; whoever removes the file takes it
+// back. The directory is made 0700 if it is absent. Errors: the file is not ours alone, or is no token.
 base::Result<std::string> load_or_mint_token(const std::filesystem::path& directory) {
     if (const auto made = io::make_private_dir("console directory", directory); !made)
         return tl::unexpected(made.error());

@@ -127,7 +127,7 @@ private:
     std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
     mutable Loop loop_;
     std::unique_ptr<Node> node_;
-    io::ProcessLife thread_life_{telemetry::Kind::thread};
+    io::ProcessLedgerEntry thread_entry_{telemetry::Kind::thread};
     std::thread thread_;
 };
 

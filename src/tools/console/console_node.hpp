@@ -1,15 +1,14 @@
 #pragma once
 
-// The console's own node: of type console, a member of one mesh that says who it is and otherwise only looks, and by
-// which the other meshes of its fabric are watched.
+// The console's own node, of type `console`. It is a passive member of one mesh, and watches the other meshes of the
+// fabric.
 //
-// It enters its mesh by the seeds that it is given, else by nodes of that mesh that run here, as soon as there is one;
-// meanwhile the console says that it waits. It founds no mesh. Where it knows its run directory, only nodes of that run
-// are meant: another run's mesh may have the same name, and a member of both would join them into one.
+// It joins through the given seeds, or else through a local node of that mesh as soon as there is one. It never founds
+// a mesh. If it has a run directory, it uses only the nodes of that run, because joining another run's mesh of the same
+// name would merge the two.
 //
-// The node has a thread and a loop of its own. The console's loop waits for the disk, and for queries of up to two
-// seconds, and a node that is silent for so long is declared dead. The console's thread may wait for the node's, never
-// the other way round.
+// The node has its own thread and loop. The console's loop blocks on the disk and on queries for up to two seconds,
+// which would get a node declared dead. The console's thread may wait for the node's, but never the reverse.
 
 #include <filesystem>
 #include <functional>

@@ -1,7 +1,6 @@
 #pragma once
 
-// What a child says on stderr, kept in a file of bounded size: when it is full it becomes <file>.1 and a new one
-// begins.
+// Writes a child's stderr to a file of bounded size. A full file is rotated to <file>.1.
 
 #include <cstdint>
 #include <filesystem>

@@ -1,13 +1,12 @@
 #pragma once
 
-// A child of `up` from its start to its end: reads its first line, keeps what it says on stderr, ends it, reaps it.
+// One child process of `up`. This class starts it, reads its first line, logs its stderr, stops it and reaps it.
 //
-// Rules:
-// - It dies with this process and has its own process group (spawn_process.hpp).
-// - Its pid is used only while it has not been waited for, so it cannot belong to another process.
-// - The first line of stdout is read up to kFirstLineMax; what follows is dropped, unless on_output takes it. stderr
-//   goes to the log, which is bounded, to the last byte that was there when the child ended.
-// - One that is still there kStopGrace after it was asked to end is killed.
+// - The child dies with this process, and has its own process group (spawn_process.hpp).
+// - Its pid is used only until it is reaped, so it cannot refer to another process.
+// - The first line of stdout is read up to kFirstLineMax. The rest is dropped, unless on_output is set. All of stderr
+//   goes to the log.
+// - A child that is still running kStopGrace after a request to stop is killed.
 
 #include <csignal>
 #include <cstddef>
@@ -85,7 +84,7 @@ private:
     std::optional<io::TaskId> kill_task_;
 };
 
-// Word that a child of this process was stopped, goes on or has ended: SIGCHLD, as a descriptor. A process that is
+// Notice that a child of this process was stopped, goes on or has ended: SIGCHLD, as a descriptor. A process that is
 // stopped from outside (SIGSTOP, a debugger) says nothing of it itself, and a pidfd tells only of the end.
 //
 // The signal is blocked in the thread that makes this, and so in all threads made later, until this is gone;

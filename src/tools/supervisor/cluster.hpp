@@ -1,21 +1,18 @@
 #pragma once
 
-// Several meshes of real node processes: boots them, adds to them, follows every node's directory, and says when all
+// Boots several meshes of real node processes, adds nodes to them, follows each node's directory, and reports when all
 // agree.
 //
-// Rules:
-// 1. A node enters its mesh by nodes of it that are ready. While there is none but one is coming, it waits; if none is
-//    coming either, it starts as the seed of its mesh. So of a mesh that boots the first node starts alone, and all the
-//    others at once as soon as it is ready.
-// 2. A gateway enters the fabric likewise, by gateways of other meshes. Who waits for whom is decided by the order in
-//    which nodes were added, so that no two wait for each other.
-// 3. Seeds are chosen anew for each incarnation: a node that comes again after the one that was its seed has moved
-//    finds its mesh.
-// 4. Converged: every node that should run is ready, and its directory holds exactly the ids of its own mesh's running
-//    nodes; consoles, which only look, do not count. What ended or is wedged does not run, so that the others can agree
-//    without it. The time to converge is counted from the last change to the set of processes: a start, an end, a wedge
-//    or its end.
-// 5. A mesh of the boot whose node ends before any was ready ends the boot, unless that was asked for.
+// Rules
+//  1. A node's seeds are the ready nodes of its mesh. If there is none but one is starting, it waits. Otherwise it
+//     founds the mesh. So the first node of a mesh starts alone, and all others together once it is ready.
+//  2. Gateways join the fabric in the same way. They wait for each other only in the order in which they were added, so
+//     there is no deadlock.
+//  3. Seeds are chosen again at each restart, because the former ones may have moved.
+//  4. The cluster has *converged* when every node that should run is ready, and its directory holds exactly the running
+//     nodes of its mesh. Consoles, and nodes that have ended or are stopped by SIGSTOP (*wedged*), do not count. The
+//     time to converge is measured from the last such change.
+//  5. The boot fails if a node exits unasked before any node of its mesh was ready.
 
 #include <functional>
 #include <map>
@@ -72,7 +69,7 @@ public:
     static constexpr std::size_t kMeshesMax = 16;
     static constexpr std::size_t kSeedsMax = 3;    // Tickets a node gets of its mesh, and of the fabric.
     static constexpr std::size_t kVisitsMax = 16;  // Other meshes that a gateway of a closed one may visit.
-    // Twice as long each time, if the life before was shorter than kRespawnMax.
+    // Twice as long each time, if the incarnation before was shorter than kRespawnMax.
     static constexpr base::Duration kRespawnDelay = std::chrono::seconds(1);
     static constexpr base::Duration kRespawnMax = std::chrono::minutes(1);
 

@@ -1,14 +1,13 @@
 #pragma once
 
-// The console that `up` brings: `grapevine console` as a child, beside the nodes, with the collector that is in it.
+// Runs `grapevine console`, with its collector, as a child of `up`.
 //
-// Rules:
-// - Like a node it never outlives this process (child_process.hpp).
-// - It listens where the user said; else on kUsual, and where that cannot be had on a port that the kernel chooses.
-//   Started again it takes the same, so that the nodes need not know.
-// - Its death ends nothing else: it is said, and it is started again after kAgainFirst, then twice as long each time up
-//   to kAgainMost, and from the beginning once it has run for kStable. One that was never ready is given up.
-// - Its stderr goes to console.log in its directory. The link to its pages, with the token, is in its ready line alone.
+// - Like a node, it never outlives this process (child_process.hpp).
+// - It listens where the user said, or else on kUsual, or else on a free port. After a restart it uses the same port,
+//   so the nodes keep exporting to it.
+// - If it dies, that is reported, and it is restarted with a backoff from kAgainFirst to kAgainMost. Running for
+//   kStable resets the backoff. A console that was never ready is given up.
+// - Its stderr goes to console.log in its directory. The link with the token appears only in its ready line.
 
 #include <filesystem>
 #include <functional>

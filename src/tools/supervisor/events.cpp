@@ -9,7 +9,7 @@
 #include <boost/json.hpp>
 
 #include "cli/json.hpp"
-#include "command/shared/event_words.hpp"
+#include "command/shared/event_text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/numbers.hpp"
 #include "command/shared/query.hpp"
@@ -74,7 +74,7 @@ private:
 
     void take(const object& told) {
         if (told.contains("event")) {
-            show("supervisor", told, supervisor_event_words(told));
+            show("supervisor", told, supervisor_event_text(told));
             learn(told, text_in(told, "event"));
         } else if (!is_ok(told)) {
             return end(fail_query(error_in(told)));
@@ -106,7 +106,7 @@ private:
         io::NodeFollower::Handlers handlers{
             [this, data_dir] { show_watching(known_[data_dir].name, known_[data_dir].mesh); },
             [this, data_dir](const object& event) { take_from_node(known_[data_dir].name, event); },
-            [](io::NodeFollower::Question, std::string_view) {}, [](const base::Error&) {}};
+            [](io::NodeFollower::Query, std::string_view) {}, [](const base::Error&) {}};
         observers_.emplace(
             mesh, Observer{data_dir, std::make_unique<io::NodeFollower>(runtime_, data_dir, std::move(handlers))});
     }
@@ -115,7 +115,7 @@ private:
         const std::string id = text_in(event, "id");
         if (text_in(event, "name").empty() && !id.empty())
             event["name"] = name_of(id);  // A node does not name any more who is gone.
-        show(source, event, node_event_words(event, [this](const std::string& of) { return name_of(of); }));
+        show(source, event, node_event_text(event, [this](const std::string& of) { return name_of(of); }));
     }
 
     // From here on this source is heard.

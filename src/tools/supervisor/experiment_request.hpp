@@ -1,7 +1,7 @@
 #pragma once
 
-// What a client of the supervisor may have it do to its own nodes: a fault, a soak, or named tests. Everything is
-// checked here by the rules of those who do it, and only then becomes words of a command line: none can be an option.
+// A client's request that the supervisor run an *experiment*: a fault, a soak or named tests. It is fully validated
+// before it is turned into a command line, so that it cannot inject options.
 
 #include <cstdint>
 #include <string>

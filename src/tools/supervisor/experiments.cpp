@@ -10,7 +10,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/text.hpp"
 #include "io/control/control_request.hpp"

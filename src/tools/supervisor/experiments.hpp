@@ -1,16 +1,17 @@
 #pragma once
 
-// Faults, soaks and named tests that clients have done to the nodes of this supervisor: each is the command that a user
-// would type, `grapevine chaos` or `grapevine test`, as a child that tells its events (docs/chaos.md).
+// Runs the experiments that clients request. Each is a child process with the command that a user would type,
+// `grapevine chaos` or `grapevine test`, which reports its events (docs/chaos.md).
 //
 // Rules
-//  1. One at a time. Faults end with their command, and the command ends with this process (spawn_process.hpp).
-//  2. A start is answered when the command has begun, or when it has ended before that: then nothing was done, its last
-//     words are the error, and nothing is remembered.
-//  3. The last kRunsMax are remembered, with at most kEventsMax events in all: whichever has most loses its oldest.
-//  4. A stop is SIGTERM, on which the command reverts and waits until all is well; after kStopGrace it is killed.
-//  5. A command that was started elsewhere reports its events itself. Its run begins with "begun", and ends with
-//     "ended" or with its connection. It cannot be stopped from here.
+//  1. One runs at a time. Faults end with their command, and the command ends with this process (spawn_process.hpp).
+//  2. A start is answered when the command has begun. If it exits before that, its last output is the error, and no run
+//     is recorded.
+//  3. The last kRunsMax runs are kept, with at most kEventsMax events in all. The run with the most loses its oldest.
+//  4. A stop sends SIGTERM, on which the command reverts its faults and waits for recovery. It is killed after
+//     kStopGrace.
+//  5. A command that was started elsewhere reports its events over a connection. Its run lasts from "begun" until
+//     "ended" or the end of that connection. It cannot be stopped from here.
 
 #include <cstdint>
 #include <deque>

@@ -54,7 +54,7 @@ private:
     };
 
     void run() {
-        const io::ProcessLife life(telemetry::Kind::thread);
+        const io::ProcessLedgerEntry ledger_entry(telemetry::Kind::thread);
         // Unless the user asks for more: each node would tell of each other one.
         if (std::getenv("MESH_LOG") == nullptr)
             loop_.runtime().log().set_filter(telemetry::Filter(telemetry::Level::error));

@@ -1,10 +1,9 @@
 #pragma once
 
-// What a process costs, read from /proc in three small reads and, on request, one larger.
+// Reads a process's CPU time, wake-ups and memory from /proc.
 //
-// CPU time is schedstat's (nanoseconds), because clock ticks of 10 ms say nothing about an idle node. A wake-up is a
-// voluntary context switch: the process blocked and was woken once for each. Both are of the main thread; a node has no
-// other.
+// CPU time comes from schedstat, in nanoseconds, because ticks of 10 ms are too coarse for an idle node. A wake-up is a
+// voluntary context switch. Both cover only the main thread, which is a node's only one.
 
 #include <cstdint>
 #include <optional>

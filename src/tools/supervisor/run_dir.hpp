@@ -1,9 +1,10 @@
 #pragma once
 
-// Where `up` keeps its nodes' data: a directory the user names and keeps, or a fresh one that is removed at the end.
+// The directory in which `up` keeps its nodes' data. The user names one, or a temporary one is made and removed at the
+// end.
 //
-// Fresh ones are <state>/up/<pid>-<time>, mode 0700, and locked while in use, so that what a killed run left behind is
-// known for what it is and removed by the next.
+// Temporary ones are <state>/up/<pid>-<time>, with mode 0700. They are locked while in use, so the next run can
+// recognize and remove those that a killed run left behind.
 
 #include <filesystem>
 #include <optional>

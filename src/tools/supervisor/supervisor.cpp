@@ -184,7 +184,7 @@ base::Status Supervisor::launch(Entry& entry, const Seeds& seeds) {
     return {};
 }
 
-// The word of it comes in a turn of its own, so that who asked for the start or the stop is done with it first.
+// The event comes in a turn of its own, so that who asked for the start or the stop is done with it first.
 void Supervisor::end_without_process(Entry& entry, std::string trouble) {
     entry.child.state = ChildState::ended;
     entry.child.ended = runtime_.now();

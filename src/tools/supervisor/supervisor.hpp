@@ -1,18 +1,17 @@
 #pragma once
 
-// Node processes and their lives: added, started, stopped, killed, wedged, restarted, and word of each change.
+// Manages node processes: it starts, stops, kills, pauses (*wedges*) and restarts them, and reports each change.
 //
-// Rules:
-// 1. A child never outlives the supervisor, whatever ends that (child_process.hpp).
-// 2. Each child has its own process group, so that Ctrl-C at a terminal reaches the supervisor alone, which then asks
-//    each child once; a node takes a second signal as "at once".
-// 3. Children inherit the environment without the MESH_* variables, except those of the log, and no configuration file:
-//    what a child is was said by its NodeSpec and Seeds and nothing else.
-// 4. stderr goes to <data dir>/node.log.
-// 5. At most kChildrenMax that have not ended. Of those that ended the last kEndedMax are remembered, with their logs.
-// 6. A child that somebody else stops (SIGSTOP) is wedged, and one that somebody lets go on is ready, as if it had been
-//    asked for here.
-// 7. A child that was asked to end (Intent) stays ended until it is asked to come again.
+// Rules
+//  1. A child never outlives the supervisor, however that ends (child_process.hpp).
+//  2. Each child has its own process group, so Ctrl-C reaches only the supervisor, which signals each child once. A
+//     second signal would make a node exit without a goodbye.
+//  3. Children get no configuration file, and no MESH_* variables except those of the log. Only NodeSpec and Seeds
+//     configure them.
+//  4. stderr goes to <data dir>/node.log.
+//  5. At most kChildrenMax children run. The last kEndedMax that have ended are remembered, with their logs.
+//  6. SIGSTOP and SIGCONT from elsewhere change a child's state as if they had been requested here.
+//  7. A child that was ended on request (Intent) stays down until it is restarted on request.
 
 #include <cstdint>
 #include <filesystem>
@@ -56,8 +55,8 @@ struct NodeSpec {
     bool serves_relay = false;
 };
 
-// Tickets by which a node enters its mesh and, a gateway, the fabric. They change from life to life: a port is of one
-// incarnation only.
+// Tickets by which a node enters its mesh and, a gateway, the fabric. They change from one incarnation to the next: a
+// port is of one incarnation only.
 struct Seeds {
     std::vector<std::string> mesh;
     std::vector<std::string> fabric;

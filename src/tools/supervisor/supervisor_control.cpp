@@ -203,7 +203,7 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ActionReque
     if (wanted.lasts == Lasts::while_connected) server_->begin_lease(client);
     for (const Child* child : *children) {
         const ChildId id = child->id;
-        // One that waits to be started is in the life that is meant already.
+        // One that waits to be started is in the incarnation that is meant already.
         const bool is_next_incarnation = wanted.action == Action::restart && child->state != ChildState::waiting;
         job.nodes.push_back({id, child->restarts + (is_next_incarnation ? 1U : 0U)});
         if (wanted.lasts == Lasts::while_connected) leases_.add(client, *child, wanted.action);

@@ -1,11 +1,11 @@
 #pragma once
 
-// The supervisor's socket, supervisor.sock in the run directory: the operations of docs/supervisor.md on a cluster.
+// Serves the operations of docs/supervisor.md on supervisor.sock in the run directory.
 //
-// Behaviour and limits are those of a node's control socket (io/control/control_server.hpp). While it listens it is
-// registered (io/control/supervisor_registry.hpp). Nothing from outside becomes a path, an environment or an argument:
-// of a request only names that passed wire::parse_name and the list of types, and numbers, reach a NodeSpec; and only
-// what its own parser understood becomes a word of an experiment's command.
+// It behaves like a node's control socket (io/control/control_server.hpp), and is registered while it listens
+// (io/control/supervisor_registry.hpp). Input never reaches a path, an environment or a command line unchecked. A
+// NodeSpec gets only numbers, known types and names that passed wire::parse_name. An experiment's command gets only
+// parsed values.
 
 #include <memory>
 #include <optional>

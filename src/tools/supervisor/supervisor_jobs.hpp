@@ -1,9 +1,9 @@
 #pragma once
 
-// What clients of the supervisor wait for: nodes that become ready, or that end. Each job is answered once, when all
-// its nodes are settled or after kDeadline; a client that goes away takes its job with it, and what was begun goes on.
+// Pending requests that wait for nodes to become ready or to end. Each is answered once, when all its nodes have
+// settled or after kDeadline. If the client disconnects, the job is dropped but the operation continues.
 //
-// At most one a client, which bounds their number by the server's.
+// Each client has at most one job, so the server's limit bounds them.
 
 #include <functional>
 #include <map>
@@ -19,7 +19,7 @@ namespace grapevine::apps {
 
 enum class JobKind : std::uint8_t { spawn, bootstrap, restart, end };
 
-// A node in the life that is meant, counted by its restarts.
+// A node in the incarnation that is meant, counted by its restarts.
 struct JobNode {
     ChildId id;
     std::uint32_t restarts = 0;

@@ -1,8 +1,8 @@
 #pragma once
 
-// Nodes that a client has had killed or wedged for as long as it is there ("while_connected"): when it says so or goes
-// away, those that it killed are started again with their identity, and those that it wedged go on. A node that
-// somebody has restarted, stopped or resumed meanwhile stays as it is.
+// Kills and pauses that last only while a client is connected ("while_connected"). When the client releases them or
+// disconnects, killed nodes are restarted with their identity, and paused ones resume. A node that somebody else has
+// restarted, stopped or resumed meanwhile is left alone.
 
 #include <map>
 #include <vector>
@@ -27,7 +27,7 @@ public:
 private:
     struct Lease {
         Action action = Action::kill;
-        std::uint32_t restarts = 0;  // The life in which it was.
+        std::uint32_t restarts = 0;  // The incarnation in which it was.
     };
 
     Supervisor& nodes_;

@@ -1,10 +1,9 @@
 #pragma once
 
-// The requests of the supervisor's socket, decoded. docs/supervisor.md is their specification.
+// Decodes the requests of the supervisor's socket, which docs/supervisor.md specifies.
 //
-// Names of meshes and types are checked here by the rule of all names (wire::parse_name), so that none can lead out of
-// a directory or become an option of a program. Of an experiment its parsed parts reach a command line
-// (experiment_request.hpp), of all else nothing but numbers.
+// The names of meshes and types are checked with wire::parse_name, so none can escape a directory or become an option.
+// Besides them, only numbers and the parsed parts of an experiment (experiment_request.hpp) reach a command line.
 
 #include <cstdint>
 #include <string>

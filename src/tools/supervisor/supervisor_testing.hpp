@@ -1,6 +1,6 @@
 #pragma once
 
-// Programs that stand in for nodes: shell scripts that write down their arguments and say that they are ready.
+// Fake nodes for tests: shell scripts that record their arguments and print a ready line.
 
 #include <filesystem>
 #include <fstream>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Which named tests there are, as `grapevine test ls --json` tells: it is asked once, when somebody wants to know.
+// The list of named tests, from `grapevine test ls --json`. It is fetched once, on first use.
 
 #include <filesystem>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What `grapevine up` is asked to do.
+// The options of `grapevine up`.
 
 #include <cstdint>
 #include <filesystem>

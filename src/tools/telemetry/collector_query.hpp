@@ -1,6 +1,6 @@
 #pragma once
 
-// Asking a collector: which one is meant, and its answer.
+// Finds the collector that a command means, and queries it.
 
 #include <string>
 #include <string_view>

@@ -1,11 +1,11 @@
 #pragma once
 
-// A trace as a waterfall: a line a span, as a tree in the order of their starts, with the node it ran on, a bar on the
-// trace's scale and its duration.
+// Draws a trace as a waterfall. Each span has a line with its node, a bar and its duration, in a tree ordered by start
+// time.
 //
-// What is drawn of a span: its name (red with its cause when it failed), links to other traces, and, when asked, its
-// attributes. Log lines of the trace follow. A span whose parent is not in the trace stands at the left and says so.
-// The tree is made of somebody else's ids: spans that are each other's parents are drawn once, from the earliest.
+// A failed span is red and shows its cause. Links to other traces are shown, and attributes on request. The trace's log
+// lines follow. A span whose parent is missing is drawn at the top level, with a note. Ids are untrusted, so a cycle of
+// parents is drawn once, from its earliest span.
 
 #include <string>
 #include <vector>

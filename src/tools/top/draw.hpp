@@ -1,6 +1,6 @@
 #pragma once
 
-// `grapevine top` as lines, from its model and a size: the same for a terminal, for `--once`, and for tests.
+// Renders the model of `grapevine top` as lines of a given size, for a terminal, for `--once` and for tests.
 
 #include <cstddef>
 #include <vector>

@@ -1,8 +1,8 @@
 #pragma once
 
-// Which nodes are shown: words, all of which must hold. `mesh:NAME` and `type:NAME` are compared whole; `state:` takes
-// a name of Trouble, `trouble` (whatever is not well, and has not left) or `well`; any other word is a part of the name
-// or of an address, or the beginning of the id, whatever its case.
+// The filter of `grapevine top`: a list of terms that must all match. `mesh:NAME` and `type:NAME` match exactly.
+// `state:` takes a name of Trouble, `well`, or `trouble` for any node that is not well and has not left. Any other term
+// matches a part of the name or of an address, or a prefix of the id, ignoring case.
 
 #include <string>
 #include <string_view>

@@ -1,11 +1,11 @@
 #pragma once
 
-// Keys from the bytes that a terminal sends: ECMA-48 control sequences as xterm and its like have them.
+// Decodes keys from a terminal's input, with the ECMA-48 control sequences of xterm.
 //
 // Rules
-//  1. A sequence that is cut goes on with the next bytes, at most kSequenceMax long; one that is not known is nothing.
-//  2. An ESC with nothing behind it in what was read is the key Escape: terminals send a sequence in one piece.
-//  3. A pasted or typed character is text if it is printable; other control characters are nothing.
+//  1. A sequence may be split across reads, and has at most kSequenceMax bytes. Unknown ones are ignored.
+//  2. An ESC at the end of a read is the Escape key, because terminals send a sequence in one piece.
+//  3. Printable characters are text. Other control characters are ignored.
 
 #include <cstddef>
 #include <string>

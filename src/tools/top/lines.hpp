@@ -1,7 +1,6 @@
 #pragma once
 
-// Lines of styled text, as wide as they say: what the pages of `grapevine top` are made of, for a terminal and for
-// tests.
+// Lines of styled text with a known width, of which the pages of `grapevine top` consist.
 
 #include <cstddef>
 #include <cstdint>

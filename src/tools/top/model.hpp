@@ -1,14 +1,14 @@
 #pragma once
 
-// What a user of `grapevine top` sees of a picture: which page, which nodes in which order, which of them is chosen.
-// A key is an input, and what is to be drawn follows from it: no clock, no terminal.
+// The state of the user interface of `grapevine top`: the page, the filter, the order and the selected node. Keys are
+// its input. It uses no clock and no terminal.
 //
 // Rules
-//  1. The chosen node stays chosen when the order changes; when it goes, its successor is chosen.
-//  2. While it is paused the picture stands still, whatever comes; on going on it is that of now.
-//  3. A filter that is being typed holds at once; one that is no filter changes nothing until it is.
-//  4. Numbers are sorted with the largest first, words by the alphabet, "worst" by Trouble; then by name; reversed, all
-//     of it.
+//  1. The selection follows its node when the order changes. If the node disappears, the next one is selected.
+//  2. While it is paused, the picture does not change. On resuming, it shows the present.
+//  3. A filter applies while it is typed. An invalid one changes nothing.
+//  4. Numbers sort in descending order, text alphabetically, and "worst" by Trouble. The name breaks ties. Reversing
+//     inverts all of this.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,13 +1,12 @@
 #pragma once
 
-// What `grapevine top` shows: a copy of the console's world as it was at one moment, in the order and the words of a
-// view, with what a world does not keep: rates of messages, from two digests of a node.
+// The data that `grapevine top` shows: a snapshot of the console's world, prepared for display. It adds message rates,
+// which it computes from two digests of a node.
 //
 // Rules
-//  1. It is brought up to date by what changed since the last time; one that is not is the world of that moment, whole,
-//     so that a view can stand still.
-//  2. What is wrong with a node, and what all of it comes to, is not decided here (console/world/verdict.hpp).
-//  3. The last kEventsMax events; older ones go.
+//  1. It is updated incrementally. Between updates it is a consistent snapshot, so the view can be paused.
+//  2. The status of nodes comes from console/world/verdict.hpp.
+//  3. It keeps the last kEventsMax events.
 
 #include <cstddef>
 #include <cstdint>

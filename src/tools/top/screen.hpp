@@ -1,14 +1,13 @@
 #pragma once
 
-// The terminal of `grapevine top`: whole frames in, keys out.
+// The terminal of `grapevine top`. It draws whole frames and reads keys.
 //
 // Rules
-//  1. It opens the terminal anew, so that what it sets there (no blocking) is not set for the shell and its other jobs.
-//  2. Whatever ends the process, the terminal gets back its screen, its cursor and its settings: by the destructor, on
-//     suspend(), and by handlers of the signals of a crash.
-//  3. Only lines that changed are written. A terminal that does not take what was written is waited for, and then gets
-//     the frame of that moment: nothing is queued for it, and the loop never blocks.
-//  4. Colours unless NO_COLOR is set; in a locale without UTF-8 other characters are question marks.
+//  1. It reopens the terminal, so that its non-blocking mode does not affect the shell.
+//  2. The terminal's screen, cursor and settings are restored by the destructor, by suspend(), and on a crash.
+//  3. Only changed lines are written. If the terminal is not ready, frames are skipped, and it gets the newest one
+//     later. The loop never blocks.
+//  4. It uses colours unless NO_COLOR is set. In a locale without UTF-8, non-ASCII characters become question marks.
 
 #include <termios.h>
 

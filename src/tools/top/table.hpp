@@ -1,7 +1,7 @@
 #pragma once
 
-// The table of nodes of `grapevine top`. Columns have widths of their own, so that they stand still while their content
-// changes; where there is no room the least important go, and names are cut in their middle.
+// The table of nodes in `grapevine top`. Columns have fixed widths, so they do not jump when their content changes. On
+// a narrow screen the least important are hidden, and names are shortened in the middle.
 
 #include <cstddef>
 #include <vector>

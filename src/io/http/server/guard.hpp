@@ -1,25 +1,22 @@
 #pragma once
 
-// Who may do what with the console (docs/design/0003-console.md, "Safety"): looked at before a request's body is read.
+// Authorizes requests to the console before their bodies are read (docs/design/0003-console.md, "Safety").
 //
 // Rules
-//  1. If we listen on loopback, Host is a loopback address or "localhost", with any port: a tunnel to us (ssh -L) has a
-//     port of its own. Otherwise it is the very address that we listen on. Or it is one of the given names, with our
-//     port. Anything else is 403: a page elsewhere that gives its own name our address (DNS rebinding) gets nothing.
-//  2. A request with an Origin that is not ours is 403, whatever it asks: another host, or another port than Host has,
-//     which another program of this machine may listen on.
-//  3. What changes something (POST below /api) needs the type application/json (415), an Origin of ours (403), the
-//     token (401), a console that is not read-only (403), and room within kChangesMax (429). The token is compared in a
-//     time that does not depend on where it differs.
-//  4. OTLP (POST below /v1) needs no more than the first two checks on loopback: exporters have no token, and what they
-//     send is shown, not done.
-//  5. Methods other than GET and POST are 405.
-//  6. On another address than loopback whoever reaches the port need not be the user of this machine: all of /api, /v1
-//     and /metrics then needs the token, or, to look, the cookie of a session (401). The pages are public files, and
-//     whether the server lives is no secret.
-//  7. POST /api/session gives whoever has the token that cookie, since a browser's EventSource can send no header. Its
-//     value follows from the token by a one-way function: it lets look, not change, and ends with the token. It is
-//     HttpOnly, SameSite=Strict and Secure, and is given over TLS alone. A read-only console gives it too.
+//  1. On loopback, Host must be a loopback address or "localhost", with any port, so that `ssh -L` works. Otherwise it
+//     must be the listening address. The configured names with our port are allowed too. Anything else gets 403, which
+//     defeats DNS rebinding.
+//  2. A request with a foreign Origin gets 403. Another port on the same host is foreign too.
+//  3. A POST below /api needs the type application/json (else 415), our Origin (403), the token (401), a console that
+//     is not read-only (403), and room within kChangesMax (429). The token is compared in constant time.
+//  4. On loopback, OTLP (POST below /v1) needs only the first two checks. Exporters have no token, and their data is
+//     only displayed.
+//  5. Methods other than GET and POST get 405.
+//  6. On any other address, /api, /v1 and /metrics need the token, or for reading a session cookie (else 401). The
+//     static pages and the liveness check are public.
+//  7. POST /api/session exchanges the token for that cookie, because a browser's EventSource cannot send headers. The
+//     cookie is a one-way function of the token, and allows only reading. It is HttpOnly, SameSite=Strict and Secure,
+//     and is issued only over TLS. A read-only console issues it too.
 
 #include <cstdint>
 #include <functional>

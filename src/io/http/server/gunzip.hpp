@@ -1,7 +1,7 @@
 #pragma once
 
-// gzip (RFC 1952) of somebody else's: inflated piece by piece, and given up as soon as it is over its limit, so that a
-// small body that would become a huge one costs no more than the limit.
+// Decompresses untrusted gzip data (RFC 1952). It stops as soon as the output exceeds a limit, so a decompression bomb
+// does no harm.
 
 #include <cstddef>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 
-// A request and an answer of the HTTP server as values, and what its rules need to know of their headers.
+// The request and response types of the HTTP server, and helpers for their headers.
 
 #include <cstdint>
 #include <functional>

@@ -1,23 +1,22 @@
 #pragma once
 
-// A small HTTP/1.1 server on the runtime's loop: a table of routes whose handlers answer at once, later, or by a stream
-// that stays open. Boost.Beast does the protocol, in this unit's source alone.
+// A small HTTP/1.1 server on the runtime's loop. It has a table of routes, whose handlers answer at once, later, or
+// with an open stream. Boost.Beast implements the protocol, and is not visible in this header.
 //
 // Rules
-//  1. Everything a client can make us hold is bounded by HttpLimits: connections, header, body (as sent and inflated),
-//     all bodies together, the time a request may take to arrive, and the time a connection may be idle.
-//  2. At connections_max the connection whose client has been to say or to read something for longest makes room, so
-//     that none can lock others out by doing nothing; if the server works for all of them, the new one is closed.
-//  3. A body that says it is too long, or that has no room now, is refused before it is read: 413, or 503 with
-//     Retry-After. What still comes is thrown away for a moment, so that the client reads the answer and not a reset.
-//  4. On a loopback address without a gate only the hosts "localhost" and addresses are served (403 otherwise): a page
-//     elsewhere that gives its own name our address (DNS rebinding) can read nothing. A gate looks at hosts itself.
-//  5. No answer may be cached or guessed at unless its route says so; there are no CORS headers, so that pages of other
-//     origins read nothing.
-//  6. With an identity it speaks TLS alone. Handshakes have their own time and number: at handshakes_max new clients
-//     wait until one is done, or until the oldest has taken a quarter of a second: then that one makes room.
-//  7. A stream is a response without an end: at most streams_max (503 beyond). One whose client does not read, so that
-//     more than stream_backlog_max would wait for it, is closed and counted. It has no idle time.
+//  1. HttpLimits bounds everything that a client can consume: connections, headers, each body before and after
+//     decompression, all bodies together, the time to send a request, and idle time.
+//  2. At connections_max, the connection that has waited longest for its client is closed, so idle clients cannot lock
+//     others out. If all are waiting for the server, the new one is closed.
+//  3. A body that is too long gets 413, and one without room gets 503 with Retry-After, before it is read. Further
+//     input is discarded for a moment, so that the client sees the answer instead of a reset.
+//  4. On loopback and without a gate, Host must be "localhost" or an IP address (else 403), against DNS rebinding. A
+//     gate checks Host itself.
+//  5. Responses forbid caching and content sniffing, unless the route says otherwise. There are no CORS headers.
+//  6. With a certificate, the server speaks only TLS. Handshakes have their own timeout. At handshakes_max, new clients
+//     wait until one finishes, or until the oldest has taken 250 ms and is closed.
+//  7. There are at most streams_max streams (else 503), and they have no idle timeout. One whose backlog would exceed
+//     stream_backlog_max is closed and counted.
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,6 @@
 #pragma once
 
-// The HTTP server's own parts: the listener with its table of connections, and a connection. Not for users;
-// http_server.hpp has the rules that both keep.
+// The internals of the HTTP server: the listener and its connections. http_server.hpp has the rules.
 
 #include <array>
 #include <cstdint>

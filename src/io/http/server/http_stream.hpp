@@ -1,16 +1,15 @@
 #pragma once
 
-// The connection under the HTTP server, plain or TLS (io/http/byte_stream.hpp), as an AsyncReadStream and
-// AsyncWriteStream of Boost. For the source of http_server.hpp alone: it is a header since Asio wants templates.
+// Adapts a plain or TLS byte stream (io/http/byte_stream.hpp) to Boost's AsyncReadStream and AsyncWriteStream. Only the
+// HTTP server's sources include it.
 //
 // Rules
-//  1. One read and one write may be under way at once, and a handshake alone. Nothing completes within its own call.
-//     Handlers keep the owner of the stream alive.
-//  2. The time of expires_after() counts for what waits for the socket. Once it is over, all that would wait fails with
-//     beast::error::timeout.
-//  3. Of a write at most kWriteMax bytes are taken at once, one record of TLS, and all of them were given to the socket
-//     when it completes, or was closed: memory a connection is bounded.
-//  4. Who does not greet as of TLS is answered in plain HTTP that this is HTTPS, and that is all.
+//  1. One read and one write may be pending at a time, or else one handshake. No operation completes within its own
+//     call. Handlers keep the stream's owner alive.
+//  2. After the time of expires_after(), any operation that would wait fails with beast::error::timeout.
+//  3. A write takes at most kWriteMax bytes, one TLS record, and completes when the socket has taken them. That bounds
+//     the memory of a connection.
+//  4. A client that speaks plain HTTP to a TLS port gets a plain answer that says to use HTTPS.
 
 #include <algorithm>
 #include <cstdint>

@@ -1,5 +1,7 @@
 #pragma once
 
+// A plain socket client for tests of the HTTP server.
+
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>

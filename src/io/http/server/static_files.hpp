@@ -1,14 +1,14 @@
 #pragma once
 
-// The pages: files of one directory, read once at the start into an index of names. A request is looked up in that
-// index and nowhere else, so that no path leads out of the directory, and a file that is put there later is not served.
+// Serves the files of one directory. They are read into an index at the start, and requests are looked up only there.
+// So no path can leave the directory, and files that are added later are not served.
 //
 // Rules
-//  1. Regular files only; symbolic links, hidden files and what is deeper than kDepthMax are left out.
-//  2. What is below /assets has a name with a hash of its content, and may be kept for ever; all else is asked anew.
-//  3. A path that is neither in the index nor below /assets or /api, and does not end as files do (".js"), is one of a
-//     page, as "/boot/mesh1.broker.239dc9" is: index.html serves it, and finds the view itself.
-//  4. Bounds: kFilesMax files, kBytesMax in all; beyond, the directory is refused.
+//  1. Only regular files are served. Symbolic links, hidden files and files deeper than kDepthMax are skipped.
+//  2. Files below /assets have a content hash in their names, and may be cached for ever. All others are revalidated.
+//  3. An unknown path such as "/boot/mesh1.broker.239dc9" gets index.html, which routes it in the browser. That does
+//     not apply below /assets and /api, or to a path with a file extension such as ".js".
+//  4. A directory with more than kFilesMax files or kBytesMax bytes is refused.
 
 #include <cstddef>
 #include <filesystem>

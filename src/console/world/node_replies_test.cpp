@@ -1,4 +1,4 @@
-#include "console/world/node_words.hpp"
+#include "console/world/node_replies.hpp"
 
 #include <gtest/gtest.h>
 
@@ -24,7 +24,7 @@ std::optional<MeshEvent> event(const std::string& text) {
     return decode_event(*io::parse_json_object("event", text));
 }
 
-TEST(NodeWords, ARowOfADirectory) {
+TEST(NodeReplies, ARowOfADirectory) {
     const std::string other = id_of(8).hex();
     const auto rows = decode_directory(
         directory(row(R"(,"addrs":["127.0.0.1:5"],"neighbors":[")" + other +
@@ -45,7 +45,7 @@ TEST(NodeWords, ARowOfADirectory) {
     EXPECT_EQ(found.suspected_by, std::vector{id_of(8)});
 }
 
-TEST(NodeWords, WhatIsNoDirectoryIsAnError) {
+TEST(NodeReplies, WhatIsNoDirectoryIsAnError) {
     for (const std::string& bad :
          {std::string(), std::string("[]"), std::string(R"({"ok":true})"), std::string(R"({"nodes":{}})"),
           directory("1"), directory("{}"), directory(R"({"id":"x","name":"n","mesh":"m"})"),
@@ -57,7 +57,7 @@ TEST(NodeWords, WhatIsNoDirectoryIsAnError) {
         EXPECT_FALSE(decode_directory(whole.substr(0, size), start().now)) << size;
 }
 
-TEST(NodeWords, Neighbors) {
+TEST(NodeReplies, Neighbors) {
     const auto found = decode_neighbors(R"({"ok":true,"neighbors":[{"id":")" + id_of(1).hex() +
                                         R"(","eager":true},{"id":")" + id_of(2).hex() + R"("}]})");
     ASSERT_TRUE(found);
@@ -71,7 +71,7 @@ TEST(NodeWords, Neighbors) {
     EXPECT_FALSE(decode_neighbors(R"({"neighbors":[1]})"));
 }
 
-TEST(NodeWords, Issues) {
+TEST(NodeReplies, Issues) {
     const auto found = decode_issues(
         R"({"ok":true,"health":{"issues":[{"code":"no_neighbor","severity":"critical","text":"alone","age_ms":7}]}})");
     ASSERT_TRUE(found);
@@ -82,7 +82,7 @@ TEST(NodeWords, Issues) {
     EXPECT_FALSE(decode_issues(R"({"health":{"issues":[1]}})"));
 }
 
-TEST(NodeWords, Events) {
+TEST(NodeReplies, Events) {
     const std::string id = id_of(7).hex(), by = id_of(8).hex();
     const auto died = event(R"({"event":"died","id":")" + id + R"(","name":"m.t.7","accusers":[")" + by + R"("]})");
     ASSERT_TRUE(died);
@@ -104,7 +104,7 @@ TEST(NodeWords, Events) {
     EXPECT_FALSE(event("{}"));
 }
 
-TEST(NodeWords, ProcessesOfTheSupervisor) {
+TEST(NodeReplies, ProcessesOfTheSupervisor) {
     const auto row_of_list = decode_process(*io::parse_json_object(
         "row", R"({"name":"m.broker-2","mesh":"m","type":"broker","id":null,"pid":1,"state":"starting","how":null})"));
     ASSERT_TRUE(row_of_list);
@@ -119,7 +119,7 @@ TEST(NodeWords, ProcessesOfTheSupervisor) {
     EXPECT_FALSE(decode_process(*io::parse_json_object("event", R"({"event":"line","name":"m"})")));
 }
 
-TEST(NodeWords, AnswersOfTheSupervisor) {
+TEST(NodeReplies, AnswersOfTheSupervisor) {
     EXPECT_TRUE(io::decode_control_answer("supervisor", R"({"ok":true,"nodes":[]})")->contains("nodes"));
     const auto refused = io::decode_control_answer(
         "supervisor", R"({"ok":false,"error":{"code":"exhausted","message":"256 run"},"nodes":[]})");

@@ -1,4 +1,4 @@
-#include "quic/tickets.hpp"
+#include "quic/session_tickets.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "command/mesh/mesh_words.hpp"
+#include "command/mesh/signed_argument.hpp"
 
 #include <filesystem>
 #include <utility>
@@ -42,23 +42,23 @@ base::Result<Source> source_of(const std::string& word) {
 }
 
 template <typename T>
-base::Result<MeshWord> parsed(const Source& source, base::Result<T> (*parse)(std::string_view text)) {
+base::Result<SignedArgument> parsed(const Source& source, base::Result<T> (*parse)(std::string_view text)) {
     auto value = parse(source.text);
     if (!value) return base::invalid((source.subject.empty() ? "" : source.subject + ": ") + value.error().message);
-    return MeshWord(std::move(*value));
+    return SignedArgument(std::move(*value));
 }
 
 }  // namespace
 
 // By how the content begins.
-base::Result<MeshWord> read_mesh_word(const std::string& word) {
+base::Result<SignedArgument> read_signed_argument(const std::string& word) {
     const auto source = source_of(word);
     if (!source) return tl::unexpected(source.error());
     if (source->text.starts_with("admit")) return parsed(*source, wire::parse_admission_text);
     if (source->text.starts_with("revoke")) return parsed(*source, wire::parse_revocations_text);
     if (source->is_file && source->text.starts_with("grapevine auth")) {
         auto authority = io::read_authority_file(word);
-        return authority ? base::Result<MeshWord>(std::move(*authority)) : tl::unexpected(authority.error());
+        return authority ? base::Result<SignedArgument>(std::move(*authority)) : tl::unexpected(authority.error());
     }
     return base::invalid(source->subject +
                          (source->text.empty() ? ": is empty" : ": is no ticket, list of revocations or authority"));

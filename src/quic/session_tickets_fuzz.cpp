@@ -2,7 +2,7 @@
 // short offers nothing.
 
 #include "base/assert.hpp"
-#include "quic/tickets.hpp"
+#include "quic/session_tickets.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace grapevine;

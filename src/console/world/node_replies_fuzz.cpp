@@ -10,7 +10,7 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "console/supervisor_socket.hpp"
-#include "console/world/node_words.hpp"
+#include "console/world/node_replies.hpp"
 #include "console/world/world.hpp"
 #include "io/control/control_request.hpp"
 #include "io/control/json.hpp"

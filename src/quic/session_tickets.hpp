@@ -1,15 +1,14 @@
 #pragma once
 
-// Session tickets for 0-RTT (RFC 8446 section 4.2.10, RFC 9001 section 4.6): what a client remembers of its peers, and
-// which tickets a server has given out.
+// TLS session tickets for 0-RTT (RFC 8446 section 4.2.10, RFC 9001 section 4.6): the client's cache, and the server's
+// record of those that it has issued.
 //
-// Rules
-// - A ticket is used once, on both sides. The server forgets it at the first ClientHello that shows it, so that one
-//   process never accepts the same early data twice (RFC 8446 section 8.1).
-// - A ticket belongs to one peer and one ALPN. A ClientHello that offers another ALPN, several, or several tickets may
+// - A session ticket is used once. The server forgets it at its first use, so a process never accepts the same early
+//   data twice (RFC 8446 section 8.1).
+// - It belongs to one peer and one ALPN. A ClientHello with another ALPN, several ALPNs or several session tickets may
 //   resume the session, but its early data is rejected.
-// - Both stores are in memory only and end with the endpoint: a ticket outlives no restart.
-// - Bounds as iroh's: a client keeps 8 tickets for each of 32 peers, a server knows 256. When full the oldest goes.
+// - Both stores are in memory, and do not survive a restart.
+// - The bounds are iroh's: a client keeps 8 for each of 32 peers, and a server 256. The oldest is dropped first.
 
 #include <array>
 #include <cstddef>

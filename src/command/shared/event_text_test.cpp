@@ -1,4 +1,4 @@
-#include "command/shared/event_words.hpp"
+#include "command/shared/event_text.hpp"
 
 #include <string>
 
@@ -10,14 +10,14 @@ namespace grapevine::apps {
 namespace {
 
 std::string supervisor(const std::string& line) {
-    return supervisor_event_words(*io::parse_json_object("test", line));
+    return supervisor_event_text(*io::parse_json_object("test", line));
 }
 
 std::string node(const std::string& line) {
-    return node_event_words(*io::parse_json_object("test", line), [](const std::string& id) { return "<" + id + ">"; });
+    return node_event_text(*io::parse_json_object("test", line), [](const std::string& id) { return "<" + id + ">"; });
 }
 
-TEST(EventWords, OfTheSupervisor) {
+TEST(EventText, OfTheSupervisor) {
     EXPECT_EQ(supervisor(R"({"event":"spawn","name":"m.b-1","pid":7})"), "m.b-1 is started, process 7");
     EXPECT_EQ(supervisor(R"({"event":"restart","name":"m.b","pid":8})"), "m.b is started again, process 8");
     EXPECT_EQ(supervisor(R"({"event":"ready","name":"m.b","pid":8})"), "m.b is ready, process 8");
@@ -28,7 +28,7 @@ TEST(EventWords, OfTheSupervisor) {
     EXPECT_EQ(supervisor(R"({"event":"ended","name":"m.b","how":"exit code 0"})"), "m.b ended, exit code 0");
 }
 
-TEST(EventWords, OfANode) {
+TEST(EventText, OfANode) {
     EXPECT_EQ(node(R"({"event":"joined","name":"m.b","accusers":[]})"), "m.b joined");
     EXPECT_EQ(node(R"({"event":"died","name":"m.b","accusers":["x","y"]})"), "m.b died, accused by <x>, <y>");
     EXPECT_EQ(node(R"({"event":"suspected","name":"m.b","accuser":"x","reason":"connection_lost"})"),
@@ -51,7 +51,7 @@ TEST(EventWords, OfANode) {
     EXPECT_EQ(node(R"({"event":"neighbor_up","id":"x"})"), "");
 }
 
-TEST(EventWords, NothingHostileReachesATerminal) {
+TEST(EventText, NothingHostileReachesATerminal) {
     EXPECT_EQ(node(R"({"event":"joined","name":"m\u001b[2J"})").find('\x1b'), std::string::npos);
     EXPECT_EQ(supervisor(R"({"event":"\u001b","name":"\u001b","how":"\u001b"})").find('\x1b'), std::string::npos);
 }

@@ -1,4 +1,4 @@
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 
 #include <poll.h>
 #include <sys/ioctl.h>

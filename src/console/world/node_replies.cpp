@@ -1,4 +1,4 @@
-#include "console/world/node_words.hpp"
+#include "console/world/node_replies.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "command/shared/event_words.hpp"
+#include "command/shared/event_text.hpp"
 
 #include <array>
 
@@ -88,7 +88,7 @@ std::string experiment_words(const object& event) {
 
 }  // namespace
 
-std::string supervisor_event_words(const object& event) {
+std::string supervisor_event_text(const object& event) {
     const std::string kind = text_in(event, "event");
     if (kind == "experiment") return experiment_words(event);
     const std::string name = base::printable(text_in(event, "name"));
@@ -100,7 +100,7 @@ std::string supervisor_event_words(const object& event) {
     return name + (kind == "resumed" ? " goes on" : " is " + spaced(kind));
 }
 
-std::string node_event_words(const object& event, const NameOf& name_of) {
+std::string node_event_text(const object& event, const NameOf& name_of) {
     const std::string kind = text_in(event, "event");
     for (const std::string_view left_out : kLeftOut)
         if (kind == left_out) return {};

@@ -8,9 +8,9 @@ namespace grapevine::directory::testing {
 namespace {
 
 // Member 1 names 2 as its neighbour. 3 to 40 are members that it does not name.
-class Standing : public ::testing::Test {
+class AccuserWeight : public ::testing::Test {
 protected:
-    Standing() {
+    AccuserWeight() {
         node_.start();
         for (std::uint32_t n = 2; n <= 40; ++n)
             node_.hear(signed_digest(n, 1), at(0s));
@@ -32,21 +32,21 @@ protected:
     Node node_;
 };
 
-TEST_F(Standing, LaterAccusationsDoNotGetAheadOfTheRefutation) {
+TEST_F(AccuserWeight, LaterAccusationsDoNotGetAheadOfTheRefutation) {
     node_.hear(confirmed(2, 10), at(1s));
     node_.hear(confirmed(2, 500), at(1s));
     speak(11, 1100ms);
     EXPECT_FALSE(is_suspected());
 }
 
-TEST_F(Standing, OthersThanNeighborsNeedTheLongestTimeout) {
+TEST_F(AccuserWeight, OthersThanNeighborsNeedTheLongestTimeout) {
     for (std::uint32_t n = 3; n < 10; ++n)
         node_.hear(confirmed(n, 10), at(1s));
     EXPECT_FALSE(is_dead_at(3400ms));
     EXPECT_TRUE(is_dead_at(3500ms));
 }
 
-TEST_F(Standing, AnyNewerDigestRefutesThemAndThenTheyAreNotHeardForAWhile) {
+TEST_F(AccuserWeight, AnyNewerDigestRefutesThemAndThenTheyAreNotHeardForAWhile) {
     node_.hear(confirmed(3, 5000), at(1s));
     speak(12, 1100ms);
     node_.hear(confirmed(4, 12), at(2s));
@@ -56,7 +56,7 @@ TEST_F(Standing, AnyNewerDigestRefutesThemAndThenTheyAreNotHeardForAWhile) {
     EXPECT_TRUE(is_suspected());
 }
 
-TEST_F(Standing, ARestartGivesNoGrace) {
+TEST_F(AccuserWeight, ARestartGivesNoGrace) {
     node_.hear(confirmed(2, 10), at(1s));
     wire::Digest again = digest(5000);
     again.started_unix_ms += 5000;
@@ -67,7 +67,7 @@ TEST_F(Standing, ARestartGivesNoGrace) {
     EXPECT_TRUE(is_dead_at(4500ms));
 }
 
-TEST_F(Standing, ANeighborThatWasRefutedNeedsTheLongestTimeout) {
+TEST_F(AccuserWeight, ANeighborThatWasRefutedNeedsTheLongestTimeout) {
     node_.hear(confirmed(2, 10), at(1s));
     speak(11, 1100ms);
     node_.hear(confirmed(2, 11), at(2s));
@@ -75,7 +75,7 @@ TEST_F(Standing, ANeighborThatWasRefutedNeedsTheLongestTimeout) {
     EXPECT_TRUE(is_dead_at(4500ms));
 }
 
-TEST_F(Standing, GossipPassesOnFewAccusationsOfOthersAndNoForgedOne) {
+TEST_F(AccuserWeight, GossipPassesOnFewAccusationsOfOthersAndNoForgedOne) {
     std::size_t passed = 0;
     for (std::uint32_t n = 3; n <= 40; ++n) {
         if (node_.directory.validate(confirmed(n, 10), at(1s)) != ValidationResult::good) continue;
@@ -92,7 +92,7 @@ TEST_F(Standing, GossipPassesOnFewAccusationsOfOthersAndNoForgedOne) {
     EXPECT_FALSE(node_.directory.may_refute(signed_digest(1, 10)));
 }
 
-TEST_F(Standing, NobodyCanMakeOneNodeDeafToItsAccusations) {
+TEST_F(AccuserWeight, NobodyCanMakeOneNodeDeafToItsAccusations) {
     for (int copy = 0; copy < 200; ++copy)
         node_.hear(confirmed(3, 10), at(1s), Source::sync);
     EXPECT_EQ(node_.directory.validate(confirmed(3, 11), at(1s)), ValidationResult::good);

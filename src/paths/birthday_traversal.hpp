@@ -1,36 +1,33 @@
 #pragma once
 
-// Guesses ports, where one router ("hard") draws another random port for each peer, and the other one ("easy") shows
-// everybody the same port, but lets in only whom was sent to, by address and port. There no hole punch at known
-// addresses succeeds: nobody knows by which port the hard side will leave.
+// Birthday-paradox NAT traversal, for a symmetric NAT with random ports (the *hard* side) and a port-restricted cone
+// NAT (the *easy* side). Ordinary hole punching fails there, because nobody knows which port the hard side will use.
 //
-// So the hard side asks from many sockets, and its router opens a port for each. The easy side asks random ports, until
-// one of them is open and the answer comes. Of the 64,512 ports that routers draw from, ports_open are open; after
-// ports_guessed guesses one was hit with 1 - (1 - 256/64512)^1024 = 98 % (a birthday problem). In which order the two
-// send does not matter, since each challenge also opens the sender's own router.
+// So the hard side sends from many sockets, and its NAT opens a port for each. The easy side probes random ports until
+// it hits an open one. With ports_open of 64,512 ports open, ports_guessed probes succeed with a probability of 1 - (1
+// - 256/64512)^1024 = 98 %. It does not matter who sends first, because each probe also opens the sender's own NAT.
 //
 // Rules
-//  1. It begins only where it can help: a peer is reached by a relay alone, a hole punch has had punch_time, this side
-//     knows how its own router maps (observed_addresses.hpp), and the other side says that it is ready, behind a router
-//     of the other kind (wire::PunchMe). Both say so in one exchange, so that both begin within a round trip.
-//  2. Where the peer is says a witness: a member that this node chose itself (Node::locate), and that is connected with
-//     the peer directly. The peer's own word would let it aim a thousand datagrams at a third party. If witnesses
+//  1. It starts only if the peer is relayed, hole punching has failed for punch_time, this side knows its NAT's type
+//     (observed_addresses.hpp), and the peer reports that it is ready and has the other type (wire::PunchMe). Both
+//     sides start within a round trip.
+//  2. The peer's IP address comes from a *witness*, a member that this node chose (Node::locate) and that is directly
+//     connected to the peer. The peer itself could otherwise aim a thousand datagrams at a third party. If witnesses
 //     disagree, nothing is sent.
-//  3. Bounds: challenges of 56 bytes, `batch` of them each `tick`, so 400 a second, which is 34 kB/s with headers.
-//     After each `window` of them, the peer has to answer through the relay, so that a slow link is not flooded. One
-//     peer at a time, and hourly_max an hour. A peer is tried again after missed_wait; at once if it was hit, which
-//     proves that nobody else was asked, or if it, or this node, is in another network. Who comes
-//     with many keys can have a peer forgotten, and so tried again, but not more often an hour.
-//  4. The hard side's sockets are side ports, UDP ports beside the one at which the node listens. When the first one is
-//     hit, the others are closed; after attempt_max all are. The one that was hit stays open while it is in use, and
-//     kept_unused longer, as RFC 4787 wants mappings to last: the path may come back, or the peer.
-//  5. Side ports are also lent to peers that want to know how their router maps (wire::Located): a few, for seconds.
-//  6. A node that reaches all its peers directly has no entry here and no deadline.
-//  7. A Linux router without a firewall remembers a datagram that comes before the first one has left, and then gives
-//     that flow another outer port. So between two of them a hole punch fails, and each repetition keeps it so. They
-//     keep the number of a *fresh* port, though. After a punch in vain, the node with the smaller id names a fresh
-//     port. The other one opens its own router from a fresh port, by a datagram that ends at the next router, and names
-//     that port in turn. Then the first one asks there. Fresh ports share the limits of lent ones.
+//  3. `batch` probes of 56 bytes are sent each `tick`: 400 a second, or 34 kB/s with headers. After each `window`, the
+//     peer must answer through the relay, so that a slow link is not flooded. There is one attempt at a time, and
+//     hourly_max an hour, however many keys an attacker has. A peer is retried after missed_wait, or at once after a
+//     success or a change of network on either side.
+//  4. The hard side's sockets are *side ports*, opened in addition to the listening one. After a hit the others are
+//     closed, and after attempt_max all are. The port that was hit stays open while it is used, and for kept_unused
+//     afterwards, as long as RFC 4787 asks mappings to last.
+//  5. A few side ports are also opened for some seconds for peers that want to classify their NAT (wire::Located).
+//  6. A node that reaches all its peers directly has no state here, and no deadline.
+//  7. A Linux router without a firewall tracks an incoming datagram that precedes the first outgoing one, and then maps
+//     that flow to another port. So hole punching between two such routers fails, and keeps failing. They do preserve a
+//     *fresh* port, though. So after a failed punch, the node with the smaller id names a fresh port. The other opens
+//     its own NAT from a fresh port, with a datagram whose TTL ends at the next router, and names that port. Then the
+//     first probes it. Fresh ports share the limits of the side ports above.
 
 #include <array>
 #include <cstddef>
@@ -55,7 +52,7 @@
 
 namespace grapevine::paths {
 
-struct PortGuessingConfig {
+struct BirthdayTraversalConfig {
     std::size_t ports_open = 256;
     std::size_t ports_guessed = 1024;
     std::size_t batch = 8;
@@ -66,7 +63,7 @@ struct PortGuessingConfig {
     base::Duration missed_wait = std::chrono::hours(2);
     std::size_t hourly_max = 12;  // 1 MB, if all miss.
     std::size_t peers_max = 256;  // Of which something is remembered. The one not used for longest makes room.
-    base::Duration witness_wait = std::chrono::seconds(5);    // At least, between challenges to them for a peer's word.
+    base::Duration witness_wait = std::chrono::seconds(5);    // Least time between two queries to witnesses for a peer.
     base::Duration witnessed_for = std::chrono::seconds(10);  // Later, somebody else may have the address.
     std::size_t kept_max = 16;                                // Paths by side ports.
     base::Duration kept_unused = std::chrono::minutes(2);
@@ -111,16 +108,16 @@ struct GuessRow {
     friend bool operator==(const GuessRow&, const GuessRow&) = default;
 };
 
-struct PortGuessingCounters {
+struct BirthdayTraversalCounters {
     std::uint64_t begun = 0, hit = 0, missed = 0, challenges = 0, ports_opened = 0, ports_lent = 0;
     std::uint64_t refused_full = 0;      // Of peers, paths or lent ports; and peers that were forgotten for others.
     std::uint64_t refused_disputed = 0;  // Witnesses disagreed.
-    friend bool operator==(const PortGuessingCounters&, const PortGuessingCounters&) = default;
+    friend bool operator==(const BirthdayTraversalCounters&, const BirthdayTraversalCounters&) = default;
 };
 
-class PortGuessing {
+class BirthdayTraversal {
 public:
-    PortGuessing(const PortGuessingConfig& config, base::Rng& rng)
+    BirthdayTraversal(const BirthdayTraversalConfig& config, base::Rng& rng)
         : config_(config), rng_(rng), peers_(config.peers_max) {}
 
     // A hole punch begins with a peer to which only a relay leads.
@@ -166,7 +163,7 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] std::optional<GuessRow> row(const base::EndpointId& peer) const;
-    [[nodiscard]] const PortGuessingCounters& counters() const { return counters_; }
+    [[nodiscard]] const BirthdayTraversalCounters& counters() const { return counters_; }
 
 private:
     struct Peer {
@@ -208,7 +205,7 @@ private:
     void send_batch(base::TimePoint now, GuessEffects& out);
     void end(GuessState state, const std::optional<std::uint16_t>& kept = std::nullopt);
 
-    PortGuessingConfig config_;
+    BirthdayTraversalConfig config_;
     base::Rng& rng_;
     base::BoundedMap<base::EndpointId, Peer> peers_;
     std::optional<Attempt> running_;
@@ -217,7 +214,7 @@ private:
     std::set<std::uint16_t> side_ports_;
     std::map<std::uint16_t, Kept> kept_;
     std::map<std::uint16_t, Lent> lent_;
-    PortGuessingCounters counters_;
+    BirthdayTraversalCounters counters_;
 };
 
 }  // namespace grapevine::paths

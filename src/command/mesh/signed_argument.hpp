@@ -1,6 +1,7 @@
 #pragma once
 
-// What an authority signed, as a word of a command line, and whether it holds: for `grapevine mesh show` and `give`.
+// Reads and checks an admission ticket or a revocation list that is given on the command line, for `grapevine mesh
+// show` and `give`.
 
 #include <string>
 #include <string_view>
@@ -9,16 +10,16 @@
 #include "admission/examination.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "cli/words.hpp"
+#include "cli/text.hpp"
 #include "io/files/authority_file.hpp"
 #include "wire/admission.hpp"
 
 namespace grapevine::apps {
 
-using MeshWord = std::variant<wire::SignedTicket, wire::SignedRevocations, io::Authority>;
+using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRevocations, io::Authority>;
 
 // The text of a ticket or a list, or a file that holds one; or an authority's file. "-" is stdin.
-base::Result<MeshWord> read_mesh_word(const std::string& word);
+base::Result<SignedArgument> read_signed_argument(const std::string& word);
 
 // Whether it holds now, and if not, by which rule and with which exit code.
 struct Holding {

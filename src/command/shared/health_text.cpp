@@ -1,4 +1,4 @@
-#include "command/shared/health_words.hpp"
+#include "command/shared/health_text.hpp"
 
 #include "base/encoding.hpp"
 #include "command/shared/json_rows.hpp"
@@ -19,7 +19,7 @@ Tint tint_of(const std::string& state) {
 
 }  // namespace
 
-std::string health_words(const Terminal& terminal, const object& health) {
+std::string health_text(const Terminal& terminal, const object& health) {
     const std::string state = text_in(health, "state").empty() ? "unknown" : text_in(health, "state");
     const std::string text = base::printable(text_in(health, "text"), kHealthTextMax);
     return tinted(terminal, tint_of(state), base::printable(state)) + (text.empty() ? "" : ", " + text);

@@ -1,4 +1,4 @@
-#include "paths/port_guessing.hpp"
+#include "paths/birthday_traversal.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -39,7 +39,7 @@ std::string_view name(GuessState state) {
 }
 
 // Where the table is full, the oldest entry goes that nothing waits for.
-PortGuessing::Peer* PortGuessing::entry_of(const base::EndpointId& id, base::TimePoint now) {
+BirthdayTraversal::Peer* BirthdayTraversal::entry_of(const base::EndpointId& id, base::TimePoint now) {
     if (peers_.full() && peers_.find(id) == nullptr) {
         ++counters_.refused_full;
         auto oldest = peers_.end();
@@ -55,7 +55,7 @@ PortGuessing::Peer* PortGuessing::entry_of(const base::EndpointId& id, base::Tim
     return peer;
 }
 
-bool PortGuessing::may_begin(const Peer& peer, base::TimePoint now) const {
+bool BirthdayTraversal::may_begin(const Peer& peer, base::TimePoint now) const {
     const auto recent =
         std::count_if(begun_.begin(), begun_.end(), [&](base::TimePoint begun) { return now - begun < kHour; });
     if (static_cast<std::size_t>(recent) >= config_.hourly_max) return false;
@@ -64,18 +64,18 @@ bool PortGuessing::may_begin(const Peer& peer, base::TimePoint now) const {
     return peer.seen && host_of(*peer.seen) != host_of(peer.last->peer_at);
 }
 
-bool PortGuessing::is_witnessed(const Peer& peer, base::TimePoint now) const {
+bool BirthdayTraversal::is_witnessed(const Peer& peer, base::TimePoint now) const {
     return peer.seen && !peer.is_disputed && now - peer.seen_at < config_.witnessed_for;
 }
 
-void PortGuessing::on_punch(const base::EndpointId& id, base::TimePoint now) {
+void BirthdayTraversal::on_punch(const base::EndpointId& id, base::TimePoint now) {
     if (running_ && running_->peer == id) return;
     Peer* peer = entry_of(id, now);
     if (peer != nullptr && !peer->prepare_at && may_begin(*peer, now)) peer->prepare_at = now + config_.punch_time;
 }
 
-void PortGuessing::on_witnessed(const base::EndpointId& id, const base::SocketAddr& at, NatMapping own,
-                                base::TimePoint now, GuessEffects& out) {
+void BirthdayTraversal::on_witnessed(const base::EndpointId& id, const base::SocketAddr& at, NatMapping own,
+                                     base::TimePoint now, GuessEffects& out) {
     Peer* peer = peers_.find(id);
     // A witness in the peer's own network sees an address that leads nowhere from here.
     const bool is_outside = can_be_a_node(at) && !is_private(at) && !at.is_loopback();
@@ -94,19 +94,20 @@ void PortGuessing::on_witnessed(const base::EndpointId& id, const base::SocketAd
     if (offer(id, own, now) != wire::OuterPorts::untold) out.emplace_back(OfferGuessing{id});
 }
 
-void PortGuessing::on_mapping(NatMapping own, base::TimePoint now, GuessEffects& out) {
+void BirthdayTraversal::on_mapping(NatMapping own, base::TimePoint now, GuessEffects& out) {
     for (const auto& [id, peer] : peers_)
         if (!running_ && offer(id, own, now) != wire::OuterPorts::untold) out.emplace_back(OfferGuessing{id});
 }
 
-wire::OuterPorts PortGuessing::offer(const base::EndpointId& id, NatMapping own, base::TimePoint now) const {
+wire::OuterPorts BirthdayTraversal::offer(const base::EndpointId& id, NatMapping own, base::TimePoint now) const {
     if (running_) return running_->peer == id ? ports_of(own) : wire::OuterPorts::untold;
     const Peer* peer = peers_.find(id);
     const bool is_ready = peer != nullptr && is_witnessed(*peer, now) && may_begin(*peer, now);
     return is_ready && kept_.size() < config_.kept_max ? ports_of(own) : wire::OuterPorts::untold;
 }
 
-bool PortGuessing::on_offer(const base::EndpointId& id, wire::OuterPorts theirs, NatMapping own, base::TimePoint now) {
+bool BirthdayTraversal::on_offer(const base::EndpointId& id, wire::OuterPorts theirs, NatMapping own,
+                                 base::TimePoint now) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr || theirs == wire::OuterPorts::untold || running_) return false;
     if (!is_witnessed(*peer, now)) {  // It may have another address than last time.
@@ -120,8 +121,8 @@ bool PortGuessing::on_offer(const base::EndpointId& id, wire::OuterPorts theirs,
     return ours != wire::OuterPorts::untold && theirs != ours;
 }
 
-void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes challenge, base::TimePoint now,
-                         GuessEffects& out) {
+void BirthdayTraversal::begin(const base::EndpointId& id, NatMapping own, base::Bytes challenge, base::TimePoint now,
+                              GuessEffects& out) {
     Peer& peer = *peers_.find(id);
     ++counters_.begun;
     std::erase_if(begun_, [&](base::TimePoint begun) { return now - begun >= kHour; });
@@ -140,7 +141,7 @@ void PortGuessing::begin(const base::EndpointId& id, NatMapping own, base::Bytes
 }
 
 // Different ones, and none that is a side port.
-std::vector<std::uint16_t> PortGuessing::draw(std::size_t count, std::uint16_t lowest) const {
+std::vector<std::uint16_t> BirthdayTraversal::draw(std::size_t count, std::uint16_t lowest) const {
     std::vector<std::uint16_t> ports;
     std::set<std::uint16_t> taken = side_ports_;
     while (ports.size() < count) {
@@ -150,7 +151,7 @@ std::vector<std::uint16_t> PortGuessing::draw(std::size_t count, std::uint16_t l
     return ports;
 }
 
-void PortGuessing::send_batch(base::TimePoint now, GuessEffects& out) {
+void BirthdayTraversal::send_batch(base::TimePoint now, GuessEffects& out) {
     Attempt& attempt = *running_;
     const std::size_t until = std::min(attempt.sent + config_.batch, attempt.ports.size());
     for (; attempt.sent < until; ++attempt.sent) {
@@ -170,12 +171,12 @@ void PortGuessing::send_batch(base::TimePoint now, GuessEffects& out) {
     attempt.next_at = has_more && !attempt.asked_at ? now + config_.tick : attempt.ends_at;
 }
 
-void PortGuessing::on_answered(const base::EndpointId& id, base::TimePoint asked_at, base::TimePoint now) {
+void BirthdayTraversal::on_answered(const base::EndpointId& id, base::TimePoint asked_at, base::TimePoint now) {
     if (!running_ || running_->peer != id || !running_->asked_at || asked_at < *running_->asked_at) return;
     running_->next_at = std::max(now, *std::exchange(running_->asked_at, std::nullopt) + config_.tick);
 }
 
-void PortGuessing::end(GuessState state, const std::optional<std::uint16_t>& kept) {
+void BirthdayTraversal::end(GuessState state, const std::optional<std::uint16_t>& kept) {
     ++(state == GuessState::hit ? counters_.hit : counters_.missed);
     peers_.find(running_->peer)->last->state = state;
     if (running_->from_side_ports)
@@ -185,7 +186,7 @@ void PortGuessing::end(GuessState state, const std::optional<std::uint16_t>& kep
 }
 
 // The easy side learns by it that it has hit.
-void PortGuessing::on_direct(const base::EndpointId& id) {
+void BirthdayTraversal::on_direct(const base::EndpointId& id) {
     if (running_ && running_->peer == id) end(running_->from_side_ports ? GuessState::missed : GuessState::hit);
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
@@ -193,12 +194,12 @@ void PortGuessing::on_direct(const base::EndpointId& id) {
     if (!peer->last) peers_.erase(id);
 }
 
-void PortGuessing::on_closed(const base::EndpointId& id) {
+void BirthdayTraversal::on_closed(const base::EndpointId& id) {
     if (running_ && running_->peer == id) end(GuessState::missed);
     on_direct(id);
 }
 
-void PortGuessing::on_network_changed() {
+void BirthdayTraversal::on_network_changed() {
     if (running_) end(GuessState::missed);
     for (auto& [id, peer] : peers_) {
         peer.last.reset();
@@ -206,20 +207,20 @@ void PortGuessing::on_network_changed() {
     }
 }
 
-void PortGuessing::on_outer_ip(const std::optional<base::SocketAddr>& ip) {
+void BirthdayTraversal::on_outer_ip(const std::optional<base::SocketAddr>& ip) {
     if (!ip || ip == outer_ip_) return;
     if (outer_ip_) on_network_changed();
     outer_ip_ = ip;
 }
 
-PortUse PortGuessing::use_of(std::uint16_t port) const {
+PortUse BirthdayTraversal::use_of(std::uint16_t port) const {
     if (!side_ports_.contains(port)) return PortUse::own;
     const auto lent = lent_.find(port);
     return lent != lent_.end() && !lent->second.fresh_for ? PortUse::lent : PortUse::side;
 }
 
-void PortGuessing::on_hit(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
-                          GuessEffects& out) {
+void BirthdayTraversal::on_hit(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
+                               GuessEffects& out) {
     if (fresh_port(id) == port) {
         lent_.erase(port);
         return keep(id, port, remote, out);
@@ -229,8 +230,8 @@ void PortGuessing::on_hit(const base::EndpointId& id, std::uint16_t port, const 
     end(GuessState::hit, port);
 }
 
-void PortGuessing::keep(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
-                        GuessEffects& out) {
+void BirthdayTraversal::keep(const base::EndpointId& id, std::uint16_t port, const base::SocketAddr& remote,
+                             GuessEffects& out) {
     for (auto it = kept_.begin(); it != kept_.end();) {
         if (it->second.peer != id) {
             ++it;
@@ -243,7 +244,7 @@ void PortGuessing::keep(const base::EndpointId& id, std::uint16_t port, const ba
     kept_[port] = {id, remote, std::nullopt};
 }
 
-std::optional<Route> PortGuessing::kept_path(const base::EndpointId& id) const {
+std::optional<Route> BirthdayTraversal::kept_path(const base::EndpointId& id) const {
     const auto kept = std::find_if(kept_.begin(), kept_.end(), [&](const auto& one) { return one.second.peer == id; });
     if (kept == kept_.end()) return std::nullopt;
     Route route{{}, kept->second.remote};
@@ -251,8 +252,8 @@ std::optional<Route> PortGuessing::kept_path(const base::EndpointId& id) const {
     return route;
 }
 
-void PortGuessing::review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used,
-                          base::TimePoint now) {
+void BirthdayTraversal::review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used,
+                               base::TimePoint now) {
     for (auto& [port, kept] : kept_)
         if (is_used(kept.peer, port))
             kept.close_at.reset();
@@ -260,7 +261,7 @@ void PortGuessing::review(const std::function<bool(const base::EndpointId&, std:
             kept.close_at = now + config_.kept_unused;
 }
 
-std::optional<std::uint16_t> PortGuessing::lend_port(base::TimePoint now) {
+std::optional<std::uint16_t> BirthdayTraversal::lend_port(base::TimePoint now) {
     if (lent_.size() >= config_.lent_max) {
         ++counters_.refused_full;
         return std::nullopt;
@@ -272,12 +273,12 @@ std::optional<std::uint16_t> PortGuessing::lend_port(base::TimePoint now) {
     return port;
 }
 
-std::optional<std::uint16_t> PortGuessing::fresh_port(const base::EndpointId& id) const {
+std::optional<std::uint16_t> BirthdayTraversal::fresh_port(const base::EndpointId& id) const {
     const auto lent = std::ranges::find_if(lent_, [&](const auto& entry) { return entry.second.fresh_for == id; });
     return lent == lent_.end() ? std::nullopt : std::optional(lent->first);
 }
 
-std::optional<std::uint16_t> PortGuessing::open_fresh_port(const base::EndpointId& id, base::TimePoint now) {
+std::optional<std::uint16_t> BirthdayTraversal::open_fresh_port(const base::EndpointId& id, base::TimePoint now) {
     if (const auto former = fresh_port(id)) {
         lent_.erase(*former);
         side_ports_.erase(*former);
@@ -287,7 +288,7 @@ std::optional<std::uint16_t> PortGuessing::open_fresh_port(const base::EndpointI
     return port;
 }
 
-void PortGuessing::on_deadline(base::TimePoint now, GuessEffects& out) {
+void BirthdayTraversal::on_deadline(base::TimePoint now, GuessEffects& out) {
     if (running_ && running_->ends_at <= now)
         end(GuessState::missed);
     else if (running_ && running_->next_at <= now)
@@ -317,7 +318,7 @@ void PortGuessing::on_deadline(base::TimePoint now, GuessEffects& out) {
     }
 }
 
-std::optional<base::TimePoint> PortGuessing::next_deadline() const {
+std::optional<base::TimePoint> BirthdayTraversal::next_deadline() const {
     std::optional<base::TimePoint> due;
     if (running_) due = std::min(running_->next_at, running_->ends_at);
     for (const auto& [id, peer] : peers_)
@@ -329,7 +330,7 @@ std::optional<base::TimePoint> PortGuessing::next_deadline() const {
     return due;
 }
 
-std::optional<GuessRow> PortGuessing::row(const base::EndpointId& id) const {
+std::optional<GuessRow> BirthdayTraversal::row(const base::EndpointId& id) const {
     const Peer* peer = peers_.find(id);
     return peer == nullptr ? std::nullopt : peer->last;
 }

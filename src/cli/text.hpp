@@ -1,6 +1,6 @@
 #pragma once
 
-// What programs say and end with: complaints, exit codes, wrapped text, numbers that people typed.
+// Text for the command line: error messages, exit codes, line wrapping, and parsing of numbers.
 
 #include <cstddef>
 #include <cstdint>

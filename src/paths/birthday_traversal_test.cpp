@@ -1,4 +1,4 @@
-#include "paths/port_guessing.hpp"
+#include "paths/birthday_traversal.hpp"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ base::EndpointId guessed_id(std::uint8_t n) {
     return id;
 }
 
-class PortGuessingTest : public ::testing::Test {
+class BirthdayTraversalTest : public ::testing::Test {
 protected:
     template <typename T>
     std::vector<T> take() {
@@ -51,13 +51,13 @@ protected:
     const base::SocketAddr kSeen = seen_at(4433);
     const base::Bytes kChallenge{1, 2, 3};
     base::Rng rng_{1};
-    PortGuessing guessing_{PortGuessingConfig{}, rng_};
+    BirthdayTraversal guessing_{BirthdayTraversalConfig{}, rng_};
     GuessEffects out_;
     bool peer_answers_ = true;
     base::TimePoint now_ = base::TimePoint{} + 100s;
 };
 
-TEST_F(PortGuessingTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {
+TEST_F(BirthdayTraversalTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {
     EXPECT_EQ(guessing_.next_deadline(), std::nullopt);
     guessing_.on_punch(kPeer, now_);
     pass(499ms);
@@ -66,7 +66,7 @@ TEST_F(PortGuessingTest, APeerThatIsReachedDirectlyInTimeCostsNothing) {
     EXPECT_TRUE(out_.empty());
 }
 
-TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {
+TEST_F(BirthdayTraversalTest, BothSidesMustBeReadyAndDifferent) {
     guessing_.on_punch(kPeer, now_);
     pass(500ms);
     EXPECT_EQ(take<FindWitness>(), (std::vector{FindWitness{kPeer}}));
@@ -84,7 +84,7 @@ TEST_F(PortGuessingTest, BothSidesMustBeReadyAndDifferent) {
     EXPECT_EQ(guessing_.row(kPeer), std::nullopt);
 }
 
-TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {
+TEST_F(BirthdayTraversalTest, ASlowLinkIsNotFlooded) {
     peer_answers_ = false;
     begin(kPeer, NatMapping::endpoint_independent);
     pass(1s);
@@ -97,7 +97,7 @@ TEST_F(PortGuessingTest, ASlowLinkIsNotFlooded) {
     EXPECT_EQ(take<SendProbe>().size(), 64U);
 }
 
-TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {
+TEST_F(BirthdayTraversalTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {
     const auto first = guessing_.open_fresh_port(kPeer, now_);
     const auto port = guessing_.open_fresh_port(kPeer, now_);
     ASSERT_TRUE(first && port);
@@ -111,7 +111,7 @@ TEST_F(PortGuessingTest, AFreshPortIsKeptOnlyIfItsPeerComesIn) {
     EXPECT_EQ(guessing_.kept_path(kPeer)->local.port, port);
 }
 
-TEST_F(PortGuessingTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
+TEST_F(BirthdayTraversalTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
     prepare(kPeer, NatMapping::random);
     EXPECT_FALSE(guessing_.on_offer(kPeer, wire::OuterPorts::random, NatMapping::random, now_));
     EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::hopeless);
@@ -121,7 +121,7 @@ TEST_F(PortGuessingTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
     EXPECT_TRUE(take<FindWitness>().empty());
 }
 
-TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALimitedRate) {
+TEST_F(BirthdayTraversalTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALimitedRate) {
     begin(kPeer, NatMapping::endpoint_independent);
     pass(1s);
     std::vector<SendProbe> sent = take<SendProbe>();
@@ -146,7 +146,7 @@ TEST_F(PortGuessingTest, TheEasySideAsksDifferentPortsOfTheWitnessedAddressAtALi
     EXPECT_EQ(guessing_.next_deadline(), std::nullopt);
 }
 
-TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {
+TEST_F(BirthdayTraversalTest, TheHardSideKeepsThePortThatWasHitAlone) {
     begin(kPeer, NatMapping::random);
     pass(1s);
     const std::vector<SendProbe> sent = take<SendProbe>();
@@ -174,7 +174,7 @@ TEST_F(PortGuessingTest, TheHardSideKeepsThePortThatWasHitAlone) {
     EXPECT_EQ(take<SidePortClosed>(), (std::vector{SidePortClosed{kPeer, port}}));
 }
 
-TEST_F(PortGuessingTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) {
+TEST_F(BirthdayTraversalTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) {
     begin(kPeer, NatMapping::random);
     pass(6s);
     EXPECT_TRUE(guessing_.side_ports().empty());
@@ -193,7 +193,7 @@ TEST_F(PortGuessingTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) 
     EXPECT_EQ(take<FindWitness>().size(), 1U) << "another network may have another router";
 }
 
-TEST_F(PortGuessingTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {
+TEST_F(BirthdayTraversalTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {
     begin(kPeer, NatMapping::endpoint_independent);
     pass(10min);
     take<FindWitness>();
@@ -213,7 +213,7 @@ TEST_F(PortGuessingTest, APeerThatIsReadyAgainIsTriedIfItIsElsewhere) {
     EXPECT_TRUE(offer());
 }
 
-TEST_F(PortGuessingTest, WhereWitnessesDisagreeNothingIsSent) {
+TEST_F(BirthdayTraversalTest, WhereWitnessesDisagreeNothingIsSent) {
     begin(kPeer, NatMapping::endpoint_independent);
     take<SendProbe>();
     guessing_.on_witnessed(kPeer, seen_at(5000), NatMapping::endpoint_independent, now_, out_);
@@ -226,7 +226,7 @@ TEST_F(PortGuessingTest, WhereWitnessesDisagreeNothingIsSent) {
     EXPECT_EQ(guessing_.counters().refused_disputed, 1U);
 }
 
-TEST_F(PortGuessingTest, AnAddressThatNobodyAskedForOrThatLeadsNowhereIsNoWitness) {
+TEST_F(BirthdayTraversalTest, AnAddressThatNobodyAskedForOrThatLeadsNowhereIsNoWitness) {
     guessing_.on_witnessed(kPeer, kSeen, NatMapping::random, now_, out_);
     guessing_.on_punch(kPeer, now_);
     guessing_.on_witnessed(kPeer, kSeen, NatMapping::random, now_, out_);
@@ -235,7 +235,7 @@ TEST_F(PortGuessingTest, AnAddressThatNobodyAskedForOrThatLeadsNowhereIsNoWitnes
     EXPECT_TRUE(take<OfferGuessing>().empty());
 }
 
-TEST_F(PortGuessingTest, OnlyOnePeerAtATimeAndTwelveAnHour) {
+TEST_F(BirthdayTraversalTest, OnlyOnePeerAtATimeAndTwelveAnHour) {
     for (std::uint8_t n = 10; n < 22; ++n) {
         begin(guessed_id(n), NatMapping::endpoint_independent);
         prepare(guessed_id(50), NatMapping::endpoint_independent);
@@ -250,13 +250,13 @@ TEST_F(PortGuessingTest, OnlyOnePeerAtATimeAndTwelveAnHour) {
 }
 
 // Who comes with hundreds of keys keeps nobody else out.
-TEST_F(PortGuessingTest, OfManyPeersTheOldestIsForgotten) {
+TEST_F(BirthdayTraversalTest, OfManyPeersTheOldestIsForgotten) {
     const auto many = [](std::size_t n) {
         base::EndpointId id;
         id.bytes = {9, static_cast<std::uint8_t>(n >> 8U), static_cast<std::uint8_t>(n)};
         return id;
     };
-    for (std::size_t n = 0; n < PortGuessingConfig{}.peers_max; ++n) {
+    for (std::size_t n = 0; n < BirthdayTraversalConfig{}.peers_max; ++n) {
         prepare(many(n), NatMapping::random);
         EXPECT_FALSE(guessing_.on_offer(many(n), wire::OuterPorts::random, NatMapping::random, now_));
     }
@@ -273,7 +273,7 @@ TEST_F(PortGuessingTest, OfManyPeersTheOldestIsForgotten) {
     EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::missed);
 }
 
-TEST_F(PortGuessingTest, PortsAreLentForAWhileAndToAFew) {
+TEST_F(BirthdayTraversalTest, PortsAreLentForAWhileAndToAFew) {
     for (int i = 0; i < 8; ++i)
         EXPECT_EQ(guessing_.use_of(guessing_.lend_port(now_).value_or(0)), PortUse::lent);
     EXPECT_EQ(guessing_.lend_port(now_), std::nullopt);
