@@ -206,7 +206,7 @@ struct DeliveryOptions {
 
 /// With its sender's id, it names a message for ever.
 struct MessageId {
-    std::uint64_t incarnation = 0;  ///< One incarnation of the sender's process, drawn at random when it starts.
+    std::uint64_t incarnation = 0;  ///< Identifies one run of the sender's process; random.
     std::uint64_t sequence = 0;     ///< Counts from 1 in each incarnation.
     friend auto operator<=>(const MessageId&, const MessageId&) = default;
 };

@@ -19,7 +19,7 @@
 //     effect within that time. A clock that is set back only makes grants last longer.
 //  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
 //     already: an expelled node must still be able to trust a new authority. When an authority is no longer trusted,
-//     each grant is checked again, and its revocation list is dropped. An open mesh keeps the list, in case it is
+//     its revocation list is dropped, and each grant is checked again. An open mesh keeps the list, in case it is
 //     closed again.
 //  8. While a mesh changes its authority, the tickets of both are accepted. Each authority can revoke only its own
 //     tickets, so a leaked key cannot expel the peers that the other admits.

@@ -7,8 +7,8 @@
 //  1. A frame over its limit is refused before any work is done for it, and counted by class.
 //  2. Buckets outlive connections, so reconnecting does not refill them.
 //  3. The table holds peers_max peers. When it is full, the longest idle peer is evicted if all its buckets have
-//     refilled. Otherwise, all peers without an entry share one set of buckets. So an attacker with many keys gets the
-//     rate of one peer, and does not affect the peers in the table.
+//     refilled. Otherwise, all peers without an entry share one set of buckets. So together they get the rate of one
+//     peer, and do not affect the peers in the table.
 //
 // The defaults are our own choice, several times what an honest peer sends. Buckets refill within seconds, and no rate
 // is below one a second.

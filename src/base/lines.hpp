@@ -1,6 +1,6 @@
 #pragma once
 
-// Splits a text into lines, so that their length can be checked before they are parsed.
+// Finds the first overlong line of a text, before a parser sees it.
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,5 @@
-// Faults as people type them and reports as files have them: any text is refused as text, or has one normal form.
+// Faults as people type them and reports as files have them: any text is refused with a message, or has one normal
+// form.
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,8 @@
 //  1. Targets are drawn from sorted lists of the nodes that ran at the start, so the result of a step never changes the
 //     next one.
 //  2. The faults of one step are active together, and hit different nodes. A partition has a step to itself.
-//  3. A fault that needs more targets than any mesh has is planned without targets. It is skipped and counted.
+//  3. A fault for which no mesh has enough targets and two observers is planned without targets. It is skipped and
+//     counted.
 
 #include <cstdint>
 #include <string>

@@ -7,7 +7,7 @@
 //  1. A fault acts on packets, processes, clocks or disks, never on the state of a node or of the test.
 //  2. A fault lasts until it is reverted. Then every node that ran before runs again, with the same identity.
 //  3. Evidence comes from the nodes that can still answer (evidence.hpp), never from the injector.
-//  4. No other node may be declared dead.
+//  4. No node that the fault does not affect may be declared dead.
 
 #include <array>
 #include <cstddef>

@@ -15,7 +15,7 @@
 //  4. A message that is unanswered at its deadline ends with `deadline`. If its handler was running, HandlerLate
 //     reports that, and the late answer is dropped.
 //  5. Each service has its own concurrency limit and queue, in which senders take turns (fair_queue.hpp). A service may
-//     use only as much memory as all services leave free (as in outbox.hpp), so a slow handler blocks only itself.
+//     hold no more memory than is still free (as in outbox.hpp), so a slow handler blocks only itself.
 //  6. Ordered messages form a *lane*, and each names its predecessor. One is accepted only if that predecessor is
 //     remembered, and never after a later one. It is handled once the predecessor has its outcome. The last message of
 //     a lane is remembered for lane_retention beyond its deadline, because a frame can be delayed for as long as a

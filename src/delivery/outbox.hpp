@@ -6,13 +6,13 @@
 // Rules
 //  1. A message has exactly one outcome, at its deadline at the latest. If the outbox is full, submission fails at
 //     once, and RoomAgain reports when a quarter is free again.
-//  2. A message that certainly was not handled (unsent, refused or busy) is tried at up to elsewhere_max other
-//     instances. After that, or if there is no other, it is retried with jittered exponential backoff until its
-//     deadline.
+//  2. A message that certainly was not handled (unsent, refused or busy) is tried at another instance, up to
+//     elsewhere_max instances in a row. After that, or if there is no other, it is retried with jittered exponential
+//     backoff until its deadline.
 //  3. A message that was written on a lost session may have been handled. It is sent again, with `copy` set to `again`,
 //     only to the same incarnation of the same peer, which can detect duplicates. If the peer has restarted or is gone,
-//     it ends `in_doubt`. An idempotent message is retried anywhere at once, and is still marked for an incarnation
-//     that may have seen it. Nothing else is ever repeated.
+//     it ends `in_doubt`. An idempotent message is retried anywhere, at once unless it is ordered. It is still marked
+//     for an incarnation that may have seen it. Nothing else is ever repeated.
 //  4. At its deadline a message ends with the reason why it was not written (peer_busy, unreachable, refused), or else
 //     with `deadline`. Finished::handled tells whether it may have been handled.
 //  5. The receiver is the one of two random instances that has fewer unanswered messages from this outbox
@@ -21,9 +21,8 @@
 //  6. Peers take turns, and so do the names of one peer, by deficit round robin (fair_queue.hpp). Retransmissions go
 //     first.
 //  7. A peer is sent no more than its window allows. A message that has ended here still counts until the peer's
-//     outcome arrives. One name may use only as much of the window as all names leave free (Choudhury, Hahne, "Dynamic
-//     queue length thresholds for shared-memory packet switches", 1998), so a stuck handler leaves half of it to
-//     others.
+//     outcome arrives. One name may use no more of the window than is still free (Choudhury, Hahne, "Dynamic queue
+//     length thresholds for shared-memory packet switches", 1998), so a stuck handler leaves half of it to others.
 //  8. Ordered messages to one name form a *lane*. They go to one instance, in order, while any of them is pending. If
 //     one is refused, those behind it are held back, or are refused by the inbox for lack of their predecessor. Their
 //     deadlines keep running.

@@ -12,9 +12,9 @@
 //  2. Content must match its hash. A provider that sends a chunk of the wrong length, or all of a content with the
 //     wrong hash, is not asked for it again. If several providers contributed to a wrong hash, the content is fetched
 //     again from one provider at a time, with kStrictTries attempts each.
-//  3. Providers are asked in the order of their announcements, and the author last, so the author serves only its
-//     neighbours. If a provider fails, the next continues at the same offset. After all have failed, the fetch pauses
-//     with jittered backoff. It frees its slot, and keeps its data while paused_bytes_max allows.
+//  3. Providers are asked in the order of their announcements, and the author last, so the author usually serves only
+//     its neighbours. If a provider fails, the next continues at the same offset. After all have failed, the fetch
+//     pauses with jittered backoff. It frees its slot, and keeps its data while paused_bytes_max allows.
 //  4. Content is served to others for `kept`: own content always, and fetched content while there is room.
 //  5. At most fetches_at_once fetches run, and wanted_max wait, author_max of them per author. Further ones are Missed.
 //     False announcements cost an attacker nothing, so an author is *proven* only while its last fetch succeeded.

@@ -12,8 +12,9 @@
 //     than count_change, it is sent count_interval after anybody's last summary.
 //  4. If this gateway's own last summary names other gateways than it would now, it sends a new one itself, because a
 //     fellow's summary does not replace it.
-//  5. A newcomer to the backbone is sent a summary at a random time within introduction_spread, unless a fellow sends
-//     one first. introduction_interval and introduction_burst limit these greetings for the whole mesh.
+//  5. When a newcomer joins the backbone, the summary is broadcast again at a random time within introduction_spread,
+//     unless a fellow sends one first. introduction_interval and introductions_burst limit these greetings for the
+//     whole mesh.
 //  6. An unchanged summary is repeated after 0.9 to 1.0 times `refresh` since any fellow sent it.
 
 #include <cstddef>

@@ -1,8 +1,8 @@
 #pragma once
 
 // Validates a gateway's answer to a lookup. Each digest in it must be signed by its author, match the mesh, type and
-// digits that were asked for, and be present and young enough. In a closed mesh its author must be a member. One bad
-// digest invalidates the whole answer.
+// digits that were asked for, not be a goodbye, and be young enough. In a closed mesh its author must be a member. One
+// bad digest invalidates the whole answer.
 //
 // So a gateway can withhold nodes, but not invent them. It can understate a digest's age, but that only leads to an old
 // address, where nobody else can prove the key. An older digest than the last one is accepted, because gossip reaches

@@ -13,9 +13,9 @@
 //     own is sent its newest one, because it may have restarted with a slow clock. Staleness is judged only by the
 //     receiver's monotonic clock.
 //  4. The summary of a closed mesh needs an admission ticket from the authority that is pinned for that mesh, or else
-//     was seen first. A known gateway, or one that it names, may introduce another authority; meanwhile the tickets of
-//     both are accepted. A mesh that was first seen as open stays open while it is known. Pin the authority to prevent
-//     that.
+//     was seen first. Unless the mesh is pinned, a vouched gateway of it (mesh_table.hpp) may introduce another
+//     authority; meanwhile the tickets of both are accepted. A mesh that was first seen as open stays open while it is
+//     known. Pin the authority to prevent that.
 //  5. mesh_table.hpp has the rules of storage and eviction.
 //  6. This node repeats its summary for a new or restarted gateway, and for a neighbour that no summary names, because
 //     the next refresh may be a minute away. Others cannot tell that a gateway has restarted if it has never sent a

@@ -1,7 +1,7 @@
 #pragma once
 
-// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's topic.
-// Each member derives both from its directory, so this needs no messages.
+// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's topic. The
+// first follows from the directory and the second from the fabric's name, so neither needs a message.
 
 #include <cstddef>
 #include <string_view>

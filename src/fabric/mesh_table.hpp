@@ -11,10 +11,10 @@
 //  4. Anybody may speak for an open mesh. Its first speaker is *vouched for*, and so is every gateway that a vouched
 //     speaker names. At speakers_max, only a vouched speaker is accepted, in place of the newest unvouched one. So
 //     strangers who name each other cannot displace the first gateways.
-//  5. A speaker is displaced by a gateway that it names and that no longer names it, because it has gone off duty.
+//  5. If speaker A names B as a gateway but B's summary no longer names A, then A has gone off duty and is removed.
 //  6. At meshes_max, a new mesh displaces the newest one, if that is younger than `probation` and was not looked up
-//     within used_for. Otherwise it is refused. So invented names displace only each other. The own mesh and pinned
-//     meshes are never displaced, and a pinned mesh displaces any unused one.
+//     within used_for. Otherwise it is refused. So invented names never displace a mesh that is in use or has been
+//     known for long. The own mesh and pinned meshes are never displaced, and a pinned mesh displaces any unused one.
 //
 // The bounds are meshes_max, speakers_max and graves_max, where the oldest is dropped. Each has a counter.
 

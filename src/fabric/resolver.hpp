@@ -19,8 +19,9 @@
 //  8. Concurrent queries for a name share one lookup. Each has exactly one outcome by its own deadline: what is known
 //     by then, or else `deadline`.
 //  9. Answers are cached (answer_cache.hpp), and returned with their age. Peers have their own caches, so one that asks
-//     again needs fresh data. Peers therefore get a cached answer only for `shared`.
-// 10. If no gateway answers, stale answers are used. A restart of all gateways must not make running nodes unreachable.
+//     again needs fresh data. Peers therefore get a cached answer only if it is younger than `shared`.
+// 10. If no gateway answers, this node's own queries get a stale answer. A restart of all gateways must not make
+//     running nodes unreachable.
 //
 // The bounds are in ResolverConfig, and each has a counter. A query over a bound or a rate limit is answered as busy.
 // Members, Routes, the Rng and the objects in the configuration must outlive the resolver.

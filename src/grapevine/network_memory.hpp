@@ -8,8 +8,8 @@
 //     file of another mesh, only the ports are used.
 //  2. The file is written when there is a new socket, peer or address. A death, a departure or a changed age does not
 //     cause a write.
-//  3. A change is written after a second. Writes are at least a tenth of the node's uptime apart, up to a minute. So a
-//     new mesh is saved early, and churn costs little.
+//  3. A change is written after a second. The minimum gap between writes is a tenth of the node's uptime, capped at a
+//     minute. So a new mesh is saved early, and churn costs little.
 //  4. If the file cannot be written, the node keeps running, raises a health issue, and retries every minute.
 
 #include <filesystem>

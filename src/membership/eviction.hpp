@@ -10,8 +10,9 @@
 //     the youngest. So even many networks need minutes instead of seconds.
 //  3. A node that evicts more often than kUsualEvictions is *flooded*. Of its protected neighbours it then evicts only
 //     the youngest, and those in a network from which most newcomers come. The latter are evicted first.
-//  4. If the victim is protected or there is a flood, a newcomer from another network first displaces another recent
-//     newcomer. If there is none, the view grows up to its maximum. So a flood costs no established link.
+//  4. If the victim is in another network than the newcomer, and is protected or there is a flood, an unprotected
+//     neighbour outside the victim's network is evicted instead. If there is none, the view grows up to its maximum. So
+//     a flood costs no established link.
 //  5. The kAnchors oldest neighbours, once they are older than kAnchorAfter, are never evicted for a newcomer from
 //     another network; the youngest is. These are the anchors of Bitcoin Core (Heilman, Kendler, Zohar, Goldberg,
 //     USENIX Security 2015, section 7).

@@ -20,11 +20,11 @@
 //   passive peer after another, and the handshakes make the link slower still.
 // - A peer with a pending Neighbor request is not disconnected for its other messages.
 // - While the view is not full, passive peers are retried with backoff, so an isolated node recovers by itself.
-// - A high-priority Neighbor counts as low priority within parting_hold after a Disconnect. The two have probably
-//   crossed, and obeying it would make evictions echo through the overlay for ever.
-// - A settled neighbour that we evict, or that evicts us, is invited back for a while with low priority, up to
-//   active_view_max. iroh detects a death only after 30 s, so ours may be its only live link. Nobody is settled during
-//   a mass join.
+// - A high-priority Neighbor counts as low priority within parting_hold after a Disconnect to or from that peer. The
+//   two have probably crossed, and obeying it would make evictions echo through the overlay for ever.
+// - A neighbour is *settled* after settled_after. If we evict one, or it evicts us, we invite it back for a while with
+//   low priority, and the view may grow to active_view_max for it. iroh detects a death only after 30 s, so ours may be
+//   its only live link. Nobody is settled during a mass join.
 // - The answer to our request is confirmed with another Neighbor. Until then iroh counts us as pending, and it refills
 //   nothing while neighbours and pending peers reach its capacity.
 // - A ShuffleReply triggers a request only if there is no neighbour, because every refusal brings one.

@@ -115,7 +115,7 @@ struct ProbePeer {  // Send an ack-eliciting packet over the link.
 };
 struct ProbeSession {  // The session to the peer may be with a former incarnation, or under way to where it was.
     base::EndpointId peer;
-    bool another_incarnation = false;  // The peer said so; its newest connection is the one this came on.
+    bool another_incarnation = false;  // Its digest shows a restart: use the connection that heard it last.
 };
 struct CloseSessions {  // It is not admitted, or not any more; without a peer: nobody is.
     std::optional<base::EndpointId> peer;

@@ -4,8 +4,9 @@
 // NAT (the *easy* side). Ordinary hole punching fails there, because nobody knows which port the hard side will use.
 //
 // So the hard side sends from many sockets, and its NAT opens a port for each. The easy side probes random ports until
-// it hits an open one. With ports_open of 64,512 ports open, ports_guessed probes succeed with a probability of 1 - (1
-// - 256/64512)^1024 = 98 %. It does not matter who sends first, because each probe also opens the sender's own NAT.
+// it hits an open one. With ports_open of 64,512 ports open, ports_guessed probes succeed with a probability of
+// 1-(1-256/64512)^1024, or 98 %. It does not matter who sends first, because each probe also opens the sender's own
+// NAT.
 //
 // Rules
 //  1. It starts only if the peer is relayed, hole punching has failed for punch_time, this side knows its NAT's type
@@ -20,7 +21,7 @@
 //     success or a change of network on either side.
 //  4. The hard side's sockets are *side ports*, opened in addition to the listening one. After a hit the others are
 //     closed, and after attempt_max all are. The port that was hit stays open while it is used, and for kept_unused
-//     afterwards, as long as RFC 4787 asks mappings to last.
+//     afterwards, which is RFC 4787's minimum lifetime of a mapping.
 //  5. A few side ports are also opened for some seconds for peers that want to classify their NAT (wire::Located).
 //  6. A node that reaches all its peers directly has no state here, and no deadline.
 //  7. A Linux router without a firewall tracks an incoming datagram that precedes the first outgoing one, and then maps

@@ -12,8 +12,8 @@
 //
 // Rules
 //  1. A node without neighbours queries for its mesh after 20 to 120 ms (RFC 6762, section 5.2), then after 1 s, and
-//     then at intervals that double up to an hour. Another node's equal query suppresses its own. Each call of look_up
-//     sends one query for an id to iroh's service.
+//     then at intervals that double up to an hour. Another node's equal query suppresses its own. After look_up, the
+//     next query also asks for all nodes of iroh's service.
 //  2. To heal partitions, one member of a mesh (MeshView::speaks) queries in the same way, starting after
 //     `split_first`.
 //  3. A node answers after a random delay that grows with the number of responders, and not at all if `enough` others

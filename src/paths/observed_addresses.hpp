@@ -11,8 +11,9 @@
 //  2. The mapping is classified in the terms of RFC 4787 section 4.1. It is `none` if a peer sees one of this machine's
 //     own addresses, and endpoint_independent if all peers see the same address. Otherwise the NAT is symmetric, and
 //     allocates ports sequentially (`counted`) or at random (`random`).
-//  3. Only an endpoint-independent address is announced to everybody. A peer that is about to punch a hole is also told
-//     the next kPredictedPorts ports, if the NAT is sequential or if a single report leaves that open.
+//  3. An address is announced to everybody if all reports agree on its port, even if there is only one. A peer that is
+//     about to punch a hole is also told the next kPredictedPorts ports, if the NAT is sequential or if a single report
+//     leaves that open.
 
 #include <algorithm>
 #include <array>

@@ -22,7 +22,8 @@
 //     (RFC 2439). It is also kept while the direct path is slower by patience_max.
 //  6. While a peer is only relayed, hole punching (SeekPaths) is tried at once, then with a backoff from seek_first to
 //     seek_max, and again when our public address changes. A router does not announce a new address, so each attempt
-//     also asks two directly reached peers where they see us. So does the loss of the last direct path.
+//     also asks two directly reached peers where they see us. They are also asked when a direct path fails and no other
+//     one answers.
 //  7. An address that has never answered is unverified, and may belong to a third party. It gets kUnverifiedChallenges
 //     each time it is named. config.unverified limits these per IP address or IPv6 /64, and config.unverified_of_peer
 //     per naming peer. Two suffice for hole punching: the first opens our NAT, and the peer's then gets in.
@@ -30,7 +31,8 @@
 //     use, and after each failure at most once in seek_first. A large challenge is followed by a small one. If only the
 //     small one is answered, the next smaller size is tried, so no timeout is needed. A path that cannot carry
 //     kPacketMin is *narrow*, and is the last resort.
-//  9. A peer that has never sent or answered a probe is another implementation. Probing stops after kDeafChallenges.
+//  9. A peer that has never sent or answered a probe is taken for another implementation. Probing stops after
+//     kDeafChallenges.
 // 10. An *open* challenge is sent to many addresses at once (birthday_traversal.hpp). Whichever answers becomes a path.
 // 11. Beyond peers_max, a peer just uses the path by which it came. Beyond paths_max, a peer's oldest unvalidated path
 //     is dropped.

@@ -7,13 +7,14 @@
 //     the other (RFC 6887, appendix A).
 //  2. Timeouts are short. PCP is sent once and gets 3 s (RFC 6887, section 8.1.1); NAT-PMP uses the same port and makes
 //     up for a lost datagram. NAT-PMP is sent four times, with waits that double from 250 ms (RFC 6886, section 3.1,
-//     has nine). A silent router costs seven datagrams and 10 s in all. An ICMP error ends both protocols at once.
+//     has nine). A silent router costs seven datagrams and 10 s in all. An ICMP port unreachable ends PCP and NAT-PMP
+//     at once.
 //  3. After a failure it pauses for retry_after, unless the network changes. Without a default gateway, it asks the
 //     kernel again after 1 s, doubling up to retry_after, because an address appears before its route.
 //  4. A mapping is renewed after half of its lifetime plus a jitter of up to an eighth. If that fails, it is renewed
 //     after half of the rest, and so on (RFC 6887, section 11.2.1). When it expires, everything starts over.
 //  5. If the router announces that it has lost its mappings, it is asked at once.
-//  6. The same gateway is never asked more often than every again_after.
+//  6. Network changes and announcements start a new attempt at the same gateway at most every again_after.
 //
 // A hostile router can make this node announce one wrong address, and change it every again_after. Lifetimes are
 // clamped between lifetime_min and lifetime_max. Answers that do not match the request are ignored.

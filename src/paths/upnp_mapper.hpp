@@ -7,7 +7,7 @@
 //  1. Only the default gateway is contacted. Answers from other devices, and URLs on other hosts, are ignored.
 //     Otherwise any device on the network could make this node send HTTP requests.
 //  2. A service without a public address is skipped, because routers also describe unused connections.
-//  3. If another host has the port, up to kPortsMax random ones are tried.
+//  3. If another host has the port, random ones are tried, up to kPortsMax ports in all.
 //  4. If the router supports only permanent mappings, it gets one. That stays until remove(), or until another node
 //     with this port replaces it.
 //  5. One run makes at most kCallsMax calls.

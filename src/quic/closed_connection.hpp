@@ -1,10 +1,11 @@
 #pragma once
 
-// A connection in the closing or draining state (RFC 9000 section 10.2). Only its connection ids and its
-// CONNECTION_CLOSE packet are kept, for three PTO.
+// A connection in the closing or draining state (RFC 9000 section 10.2). Only its connection ids and its last packets
+// (due acknowledgements and CONNECTION_CLOSE) are kept, for three PTO.
 //
-// The packet is repeated in answer to the 1st, 2nd, 4th, 8th ... incoming packet, so that two closing ends cannot keep
-// each other going. Beyond kClosedConnectionsMax the oldest is dropped, and its late packets are treated as unknown.
+// These packets are repeated in answer to the 1st, 2nd, 4th, 8th ... incoming packet, so that two closing ends cannot
+// keep each other going. Beyond kClosedConnectionsMax the oldest is dropped, and its late packets are treated as
+// unknown.
 
 #include <cstdint>
 #include <map>

@@ -11,12 +11,13 @@
 // - An incoming connection shows ngtcp2 the true path once the handshake is complete. Before that, the peer's address
 //   may change after the old one was quiet for kInitialRtt. The client sends its Initial on all paths, and the first to
 //   arrive may work in only one direction.
-// - The owner can *steer* an established connection to another path. From then on ngtcp2 sees one fixed path.
+// - The owner can *steer* an established connection to another path. ngtcp2 keeps the path that it had, and the
+//   addresses are translated here.
 // - The TLS session is freed after the handshake, so an idle connection costs only ngtcp2's state. With
 //   Config::zero_rtt, it first waits up to kTicketWait for session tickets.
 // - The acknowledgement of a little stream data is delayed for kAckWait, so that it can share a packet (RFC 9000
 //   section 13.2.1). ngtcp2 would wait only an eighth of a round trip, and half of all gossip packets would be
-//   acknowledgements. To delay it, ngtcp2 is asked to write only when the connection is *stirred*.
+//   acknowledgements. To delay it, ngtcp2 is asked to write only when something must not wait (stir()).
 // - Streams that are opened for early data keep their refs (connection_early.cpp). If the server rejects the data or
 //   the dial restarts, they are reopened in the same order, get the same ids, and are sent again from the start.
 

@@ -3,8 +3,9 @@
 // Dials several candidate addresses at once, as iroh does.
 //
 // Rules
-// - Each handshake packet goes to every remaining candidate. So the fastest wins without a timer, and every NAT on the
-//   way is opened. The duplicates have the same connection id, so the server sees one connection.
+// - Until one answers, each packet goes to every remaining candidate that dial_budget.hpp allows. So the fastest wins
+//   without a timer, and every NAT on the way is opened. The duplicates have the same connection id, so the server sees
+//   one connection.
 // - The winner is the source of the ServerHello, and TLS then proves its identity. Packets from other addresses are
 //   ignored from then on.
 // - A winner with the wrong key is struck off, and the dial restarts with the rest. The same private address exists in

@@ -6,8 +6,8 @@
 // Rules
 //  1. An address that the user gave, or that has worked before, has no limit.
 //  2. In each network, one unverified address gets a packet and one retransmission.
-//  3. Each host has one budget for all dials. It pays for every packet if this endpoint has never completed a handshake
-//     with the host, and otherwise for the packets beyond those two.
+//  3. Each host has one budget for all dials. Until this endpoint has completed a handshake with the host, every packet
+//     is charged to it. Afterwards those two packets are free, and further ones are allowed and charged.
 
 #include <set>
 #include <span>

@@ -13,7 +13,7 @@
 // Rules
 // - A challenge needs a higher number than all before, and an answer the number of the pending challenge. So replayed
 //   packets cannot keep a dead peer alive.
-// - A peer that has never sent an echo gets only kEchoesInVainMax challenges. It is another implementation.
+// - A peer that has never sent an echo gets only kEchoesInVainMax challenges. It is probably another implementation.
 
 #include <array>
 #include <cstddef>

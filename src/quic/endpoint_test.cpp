@@ -1,4 +1,4 @@
-// The incarnation of a connection: handshake, refusals, echo, close, timeouts. Numbers in brackets are the README's
+// The life cycle of a connection: handshake, refusals, echo, close, timeouts. Numbers in brackets are the README's
 // invariants.
 
 #include "quic/endpoint.hpp"

@@ -9,8 +9,8 @@
 //  2. If all slots for handshakes are taken, the oldest handshake of the source with the most is evicted. A source that
 //     has as many itself can displace only a stalled one. Otherwise many honest clients on one host would evict each
 //     other for ever.
-//  3. After the handshake, the oldest connection of the source with the most is always evicted. None lasts longer than
-//     kProofWithin, or may send more than kWindowBytes that were not consumed.
+//  3. If too many are unproven after their handshake, the oldest of the source with the most is evicted. None lasts
+//     longer than kProofWithin, or may send more than kWindowBytes that were not consumed.
 //  4. A host pays a deposit for each connection, which is refunded with the proof. A host without budget is ignored. It
 //     pays only after its address is validated, so that nobody can spend another host's budget.
 //  5. Before that, handshakes are paid from one shared budget. When it is used up, clients must answer a Retry.

@@ -1,7 +1,7 @@
 #pragma once
 
 // A limit of bytes per second, for data that is counted after it was read. It never refuses; clear_at() tells when to
-// read again. It is built on base/token_bucket.hpp.
+// read again. It works like base/token_bucket.hpp, but can go into debt.
 
 #include <algorithm>
 #include <cstddef>

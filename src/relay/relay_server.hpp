@@ -25,7 +25,8 @@
 //  7. A partial message must be completed within `message_timeout`. Partial messages count against `queued_bytes_max`,
 //     and may take half of it. Beyond that, the client with the oldest one is closed.
 //  8. When a client disconnects, up to kRecipientsMax recipients of its datagrams are notified.
-//  9. At `clients_max`, a connection of the host with the most is closed (HostShares).
+//  9. At `clients_max`, the newest connection of the host with the most is closed, if that host has at least two more
+//     than the newcomer's (HostShares). Otherwise the newcomer is refused.
 
 #include <array>
 #include <cstddef>

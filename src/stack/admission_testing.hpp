@@ -79,7 +79,7 @@ public:
             if (counter.name == name) return counter.value;
         return ~std::uint64_t{0};
     }
-    // Whether whoever runs this member was told of such an event, as text that hold `text`.
+    // Whether whoever runs this member was told of such an event, in a message that contains `text`.
     bool was_told(std::size_t index, AdmissionEvent event, std::string_view text) {
         const auto& events = member(index).events;
         return std::any_of(events.begin(), events.end(), [&](const Event& one) {

@@ -4,8 +4,8 @@
 //
 // To others, two nodes with one key are a single peer whose connections and digests keep replacing each other. So the
 // node that yields goes silent: it closes its connections, and neither sends nor receives. The silence doubles from
-// kSilenceFirst to kSilenceMax, and between silences it tests whether the other is gone. It concludes so after
-// kAloneAfter without a sign of it.
+// kSilenceFirst to kSilenceMax, and between silences it tests whether the other is gone. It takes the other for gone
+// after kAloneAfter without a sign of it.
 //
 // The other node stays in the mesh. It sees each test, and reports the duplicate until kForgottenAfter.
 

@@ -62,7 +62,7 @@ struct HistoryEvent {
     base::TimePoint first, last;
     std::uint32_t times = 1;
     HistoryKind kind = HistoryKind::joined;
-    std::string text;                   // As text, without its subject.
+    std::string text;                   // The description, without its subject.
     std::vector<base::EndpointId> who;  // Others in it.
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The status of one of a node's seeds, for display.
+// The status of one of a node's seeds, for health checks and for display.
 
 #include <cstdint>
 #include <optional>

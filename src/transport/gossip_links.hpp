@@ -11,8 +11,8 @@
 //  3. When a connection stops being current, our streams on it get FIN. If it was superseded, it is closed with code 0
 //     once the peer has finished its streams too. If the peer still prefers it after kDrainMax, we return to it,
 //     because our current one may lead to an earlier incarnation. If the link was dropped, it is closed when both sides
-//     have finished, or after kDrainMax. A pending dial is cancelled at once, because the peer's next incarnation would
-//     take it for our newest connection.
+//     have finished, or after kDrainMax. Its pending dial is then cancelled at once, because the peer's next
+//     incarnation would take it for our newest connection.
 //  4. Up to kPendingBytesMax per stream wait for a slow peer. Beyond that, whole messages are dropped and counted.
 //     Before that happens, the senders of the topic get back-pressure for a while (topic_pacing.hpp).
 //  5. A bad frame ends its stream (STOP_SENDING), and a bad header ends the connection. Both are counted.

@@ -15,9 +15,9 @@
 //  4. A session that has had no stream for kMeshIdle, and is not used for deliveries, is closed.
 //  5. An idempotent exchange is retried once on a new session if its session is lost before an answer.
 //  6. At most kMeshRequestsMax exchanges wait for the connection to one peer.
-//  7. While a session is in use, a peer that was silent for kMeshSilence is probed, and dropped after the same time
-//     again. QUIC would take 30 s to notice a peer that has restarted at another address. A hello from a new
-//     incarnation ends the sessions with the old one.
+//  7. While this node wants a session for deliveries, a peer that was silent for kMeshSilence is probed, and dropped
+//     after the same time again. QUIC would take 30 s to notice a peer that has restarted at another address. A hello
+//     from a new incarnation ends the sessions with the old one.
 //  8. A peer that exceeds its rate of hellos is refused as busy.
 //  9. An incoming connection is unproven until its hello is accepted (quic/unproven.hpp). If all slots for sessions are
 //     taken, one of a source that has more than its share is evicted, or else an idle one. Otherwise the new one is

@@ -3,10 +3,10 @@
 // The two formats that the authority of a closed mesh signs with its Ed25519 key. An *admission ticket* lets a node be
 // a member or a visitor. A *revocation list* cancels admission tickets.
 //
-// Both use the envelope of envelope.hpp: kind u8, the authority's id (32 bytes), the body (length and bytes), and a
-// signature (64 bytes) over the domain string and the body. The domains are "grapevine admission ticket 1" and
-// "grapevine revocation list 1". Their kinds differ from those in digest.hpp, because lists travel on the mesh's topic
-// too.
+// Both have the layout of envelope.hpp: kind u8, the authority's id (32 bytes), the body (length and bytes), and a
+// signature (64 bytes) over domain || body, which unlike there omits the kind. The domains are "grapevine admission
+// ticket 1" and "grapevine revocation list 1". Their kinds differ from those in digest.hpp, because lists travel on the
+// mesh's topic too.
 //
 // Body of a ticket, in postcard: version u8 · mesh · node id (32 bytes) · use u8 · list of types · expiry u64 · serial
 // u64. Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the

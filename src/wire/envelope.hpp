@@ -1,8 +1,7 @@
 #pragma once
 
-// The envelope of all signed messages: kind u8, the signer's id (32 bytes), the body (length and bytes), and a
-// signature (64 bytes) over domain || kind || body. The domain string separates the uses of a key; none is a prefix of
-// another.
+// The envelope of signed messages: kind u8, the signer's id (32 bytes), the body (length and bytes), and a signature
+// (64 bytes) over domain || kind || body. The domain string separates the uses of a key; none is a prefix of another.
 //
 // The encoding is canonical: the length is the shortest varint, and nothing follows the signature. So nobody can derive
 // a second valid message from a signed one.

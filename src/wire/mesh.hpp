@@ -62,7 +62,7 @@ struct Hello {                 // Tag 0x01.
     std::uint8_t version = 1;  // Of how sessions are begun. Who greets with a higher one speaks this one, too.
     std::string mesh;
     std::string type;
-    std::uint64_t incarnation = 0;  // Drawn anew in each incarnation of a node; zero: not told.
+    std::uint64_t incarnation = 0;  // Drawn anew at each start of a node; zero: not told.
     base::Bytes ticket{};           // An admission ticket for the mesh of the one that is greeted; empty: none.
     base::TraceContext context{};
     std::optional<AnswerTimes> times{};  // Only of the one that answers.

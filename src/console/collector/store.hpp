@@ -3,7 +3,7 @@
 // The collector's storage: one SQLite file, limited by size and age, and used by one process at a time.
 //
 // Rules
-//  1. Each request is one transaction, so it is stored entirely or not at all.
+//  1. Each request is one transaction, so it is stored entirely or not at all. It is answered after the commit.
 //  2. Rows are untrusted. Values are bound as parameters, text is made valid UTF-8, times are clamped to SQLite's
 //     range, and oversized attributes are dropped and counted.
 //  3. Data is evicted in the order of arrival, because the clocks of senders are not trusted. Eviction runs from 90 %

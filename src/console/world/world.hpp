@@ -5,8 +5,8 @@
 //
 // Rules
 //  1. A node's row comes from its newest digest. The node is a member while any known directory of its mesh holds it.
-//     It is suspected if a directory has accusers of it, or if most others say that it died. Otherwise the last
-//     directory that dropped it decides whether it is dead, has left or is unknown.
+//     It is suspected if a directory has accusers of it, or if most others say that it died. If no directory holds it,
+//     the last one that dropped it decides whether it is dead, has left or is unknown.
 //  2. If no directory of a mesh is known, the mesh is unknown, and so are its nodes that were not dead or gone before.
 //  3. A link is reported by its ends (said_by): by the neighbour table of a node that can be asked, and by the digest
 //     of any other running node. It is drawn while both ends are. Its eagerness is known if both ends can be asked, and

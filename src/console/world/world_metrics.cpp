@@ -48,7 +48,7 @@ void add_node(OpenMetrics& out, const base::EndpointId& id, const NodeRow& node,
     const Labels labels = labels_of(id, digest);
     const bool runs = node.state == NodeState::member || node.state == NodeState::suspected;
     if (runs || node.state == NodeState::dead) out.add(kUp, labels, runs ? 1 : 0);
-    if (!runs || digest.sequence == 0) return;  // Its counters are of the past, or there are none.
+    if (!runs || digest.sequence == 0) return;  // Its metrics are stale, or there are none.
     out.add(kAccusers, labels, static_cast<double>(node.suspected_by.size()));
     out.add(kHealthKnown, labels, node.health_known ? 1 : 0);
     out.add(kNeighbors, labels, static_cast<double>(digest.neighbors.size()));

@@ -1,7 +1,8 @@
 #pragma once
 
 // One asynchronous request to a control socket. The callback is called once, with the answer or an error: the socket
-// was closed, or the deadline passed (busy). Destroying the object cancels the request.
+// was closed, or the deadline passed (busy). Destroying the object cancels only the callback, because the request is
+// sent at once.
 
 #include <functional>
 #include <memory>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Follows a running node through its control socket. It subscribes with `watch`, and sends requests only in response to
-// events, so that an idle node stays idle.
+// Follows a running node through its control socket. It subscribes with `watch`, and sends a request only when its
+// owner asks. It does not poll, so an idle node stays idle.
 //
 // Rules
 //  1. The follower is open once the node has accepted `watch`. If the socket fails, or the node does not answer within

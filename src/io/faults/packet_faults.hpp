@@ -7,8 +7,8 @@
 //     drops it, and their delays add up.
 //  2. A peer's addresses are remembered while a rule names it, because the mesh soon forgets a peer that is cut off.
 //     Relayed datagrams are matched by the peer's id.
-//  3. A firewall drops datagrams from addresses to which nothing was sent in the last kFlowLifetime and since it began.
-//     Relayed datagrams pass, because this node opened those connections.
+//  3. A firewall admits a datagram only if this node has sent to its source within kFlowLifetime, and after the fault
+//     began. Relayed datagrams pass, because this node opened those connections.
 //  4. A flapping rule is on for `down` and off for `up`, `cycles` times.
 //  5. GSO and GRO batches are split where a rule applies, so that each datagram is treated separately.
 //  6. At most kWaitingBytesMax are delayed; beyond that the newest datagrams are dropped. When the last rule ends,

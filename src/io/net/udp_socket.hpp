@@ -1,8 +1,8 @@
 #pragma once
 
 // A non-blocking UDP socket of one address family, for QUIC. It supports GSO, GRO, recvmmsg, ECN (RFC 9000 section
-// 13.4), and the local address of received datagrams. It never fragments (section 14). ICMP errors are unauthenticated,
-// so they are only hints (section 14.2.1).
+// 13.4), and the local address of received datagrams. It never fragments: a packet that is too large is dropped and
+// counted (section 14). ICMP errors are unauthenticated, so they are only hints (section 14.2.1).
 //
 // If the kernel lacks GSO, GRO or ECN, the socket notices that once and works without it.
 //

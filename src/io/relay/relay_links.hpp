@@ -8,8 +8,8 @@
 //     kept, and by the pings of the connections. Relays that the user named stay connected in any case: a peer may
 //     reach only one of them.
 //  2. send() never blocks. The datagrams of one turn are written together at its end.
-//  3. At most kLinksMax relays have a connection. Beyond that, the least recently used temporary one is closed, or the
-//     datagrams are dropped and counted.
+//  3. At most kLinksMax relays have a connection or wait for one. Beyond that, the least recently used temporary one is
+//     closed, or the datagrams are dropped and counted.
 //  4. The listener's on_relayed() and on_peer_gone() are called while a socket is read, and on_reached_at() at the end
 //     of a turn. It may call send() and set_candidates(), but must not destroy this object. In on_relayed() it must not
 //     use Runtime::scratch(), which holds the payload.
@@ -17,7 +17,8 @@
 //     impersonate us at another relay (relay/upgrade.hpp). Its URL may have only a scheme, a host and a port, and may
 //     be on loopback only if this node is. Datagrams for other URLs are dropped and counted. relay/trial_budget.hpp
 //     limits how many untrusted relays are tried.
-//  6. A permanent relay counts for health if the user named it, or if the node has no home relay (relay_health.hpp).
+//  6. The failure of a permanent relay is a health issue only if the user named it, or if the node has no home relay
+//     (relay_health.hpp).
 
 #include <cstddef>
 #include <cstdint>

@@ -17,9 +17,9 @@
 //  5. A grant is released when no directory entry, session or acquaintance needs it any more.
 //  6. A member's grant comes from the ticket in its digest or in its hello.
 //  7. The wall clock is read only to check a ticket.
-//  8. A hello to another mesh carries the ticket for that mesh, if there is one. A closed mesh assumes that a peer of
-//     unknown mesh is its own. A node of an open mesh with one such ticket shows it to all outsiders; tickets are not
-//     secret.
+//  8. A hello to another mesh carries the ticket for that mesh, if there is one. If the peer's mesh is unknown, a node
+//     of a closed mesh shows its own mesh's ticket. A node of an open mesh that holds a ticket for just one other mesh
+//     shows it to all outsiders; tickets are not secret.
 //  9. The authorities of other closed meshes come from the backbone, and their gateways and members are checked against
 //     them. Their revocations are not known here. So an expelled node can be found until its digest is stale, although
 //     its mesh no longer returns it in lookups.

@@ -9,8 +9,9 @@
 //  2. A full id that is not in the directory is still dialled, if an address is known.
 //  3. A node can be its own receiver. Such a message passes the outbox and the inbox like any other, on a session that
 //     never ends.
-//  4. Messages to a peer that has died end at once, not at their deadline. A leaving peer still answers messages that
-//     crossed its goodbye, so it counts as gone when its session ends, or after kGoodbyeMax.
+//  4. When a peer dies, the messages that were sent to it end `in_doubt` at once. Unsent and idempotent ones are
+//     retried. A leaving peer still answers messages that crossed its goodbye, so it counts as gone when its session
+//     ends, or after kGoodbyeMax.
 //  5. The messages of other services are not reported to the application.
 //  6. Six hex digits are only 24 bits, and a colliding key can be made in minutes. So the last kPinnedNamesMax names
 //     with digits are pinned to the node that they first meant. For any other node such a name is ambiguous.

@@ -14,8 +14,8 @@
 //  4. A request for content that this node is still fetching is held until the fetch ends. Gossip is faster than a
 //     fetch, so otherwise most nodes would turn to the author. Requests are not held for a fetch that is only queued,
 //     and each provider heard of the content before its clients, so there is no deadlock. At most kHeldMax are held,
-//     kHeldOfPeerMax per peer; others are answered at once. A held request is dropped with its session, and gets an
-//     empty reply before its deadline.
+//     kHeldOfPeerMax per peer; others are answered at once. A held request is dropped with its session. If the content
+//     is still missing at its deadline, it gets an empty reply.
 //  5. Own publications are numbered from the node's start time in milliseconds. So incarnations do not reuse numbers,
 //     provided that the node publishes fewer than a thousand a second and its clock does not go back.
 //  6. A leaving node stops fetching and reporting, but still serves.

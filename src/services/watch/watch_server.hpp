@@ -4,10 +4,10 @@
 // (wire/watch.hpp).
 //
 // Rules
-//  1. In a closed mesh, the directory is served to members and visitors. The list of meshes is served to members, while
-//     this node is on the backbone. Refusals name no node, and are counted by cause. There are at most kWatchersMax
-//     watchers, and one of each kind per peer. A newer one replaces the older, which may belong to a crashed
-//     incarnation.
+//  1. The directory is served to anybody in an open mesh, and to members and visitors in a closed one. The list of
+//     meshes is served to members, while this node is on the backbone. Refusals name no node, and are counted by cause.
+//     There are at most kWatchersMax watchers, and one of each kind per peer. A newer one replaces the older, which may
+//     belong to a crashed incarnation.
 //  2. A stream starts with a snapshot in the order of ids, and a marker of its end. Then come each signed message that
 //     the directory accepts, unchanged, and each removal with its cause. Changes during the snapshot follow it.
 //  3. A watcher that sends anything is dropped. So is one that is kWatchBehindMax behind, or has read nothing for

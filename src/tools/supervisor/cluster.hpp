@@ -11,8 +11,8 @@
 //  3. Seeds are chosen again at each restart, because the former ones may have moved.
 //  4. The cluster has *converged* when every node that should run is ready, and its directory holds exactly the running
 //     nodes of its mesh. Consoles, and nodes that have ended or are stopped by SIGSTOP (*wedged*), do not count. The
-//     time to converge is measured from the last such change.
-//  5. The boot fails if a node exits unasked before any node of its mesh was ready.
+//     time to converge is measured from the last start, exit, wedge or resumption of a node.
+//  5. The boot fails if a node of an initial mesh exits unasked before any node of that mesh was ready.
 
 #include <functional>
 #include <map>
