@@ -84,6 +84,9 @@ set(GRAPEVINE_DIR_sim "sim")
 # Every test starts in the root of the sources and finds the programs through this environment.
 set(GRAPEVINE_TEST_ENVIRONMENT
     "GRAPEVINE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "GRAPEVINE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
+if(GRAPEVINE_SANITIZE)
+    list(APPEND GRAPEVINE_TEST_ENVIRONMENT GRAPEVINE_TEST_SLOWNESS=4)
+endif()
 
 # grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [LABELS <label>...] [SHARDS n])
 # Makes from the folder's sources, by the end of their names:

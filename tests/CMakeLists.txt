@@ -61,5 +61,8 @@ math(EXPR timeout "${slowdown} * 1500")
 set_tests_properties(tests_console_pages PROPERTIES TIMEOUT ${timeout})
 # These take minutes of real time, and the simulator tests the same behaviour. `scripts/test --long` runs them.
 set_tests_properties(tests_attack tests_chaos tests_nat_troubles PROPERTIES LABELS "process;long")
+if(GRAPEVINE_SANITIZE)  # The sanitizers cannot start in the sandbox of the units.
+    set_tests_properties(tests_systemd PROPERTIES DISABLED ON)
+endif()
 # They measure.
 set_tests_properties(tests_bench PROPERTIES RUN_SERIAL ON)

@@ -18,10 +18,16 @@ struct NodeType {
     std::uint32_t memory_budget_kib = 0;
 };
 
+#ifdef __SANITIZE_ADDRESS__
+inline constexpr std::uint32_t kSmallBudgetKib = 256 * 1024;  // The sanitizer alone takes 140 MiB.
+#else
+inline constexpr std::uint32_t kSmallBudgetKib = 128 * 1024;
+#endif
+
 inline constexpr std::array<NodeType, 4> kNodeTypes{{{"broker", 500, 256 * 1024},
-                                                     {"gateway", 250, 128 * 1024},
+                                                     {"gateway", 250, kSmallBudgetKib},
                                                      {"compute", 1000, 512 * 1024},
-                                                     {"registry", 250, 128 * 1024}}};
+                                                     {"registry", 250, kSmallBudgetKib}}};
 
 // Sends back requests and streams, so that users can try their mesh, and `grapevine test` can, too.
 inline Status serve_echo(Node& node) {
