@@ -19,6 +19,10 @@ void NeighborRefill::restart(std::size_t neighbors, std::size_t members, base::N
 
 std::optional<std::uint32_t> NeighborRefill::take_turn(base::Now now) {
     if (!due_ || now < *due_) return std::nullopt;
+    if (now.multiplier > 1) {  // A new link costs a handshake and two digests, which would prolong the overload.
+        due_ = after_wait(now);
+        return std::nullopt;
+    }
     wait_ = std::min(2 * wait_, kRefillWaitMax);
     due_ = after_wait(now);
     return attempts_++;

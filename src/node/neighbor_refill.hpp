@@ -3,8 +3,8 @@
 // When a mesh node that is short of neighbours asks a member of its directory to become one.
 //
 // It asks one member at a time, with a jittered exponential backoff that begins again whenever its neighbours change.
-// The first wait grows with the mesh, so that the handshakes after a mass join or a mass failure are spread out. The
-// values are our own choice.
+// The first wait grows with the mesh, so that the handshakes after a mass join or a mass failure are spread out. A
+// node that is overloaded (local_health.hpp) asks nobody. The values are our own choice.
 
 #include <cstddef>
 #include <cstdint>

@@ -45,6 +45,14 @@ TEST_F(NeighborRefillTest, AStreamOfJoinsDoesNotPutItOff) {
     EXPECT_EQ(refill_.next_deadline(), due);
 }
 
+TEST_F(NeighborRefillTest, AsksNobodyWhileOverloaded) {
+    refill_.restart(1, 20, now_);
+    now_ += wait();
+    EXPECT_FALSE(refill_.take_turn({now_, 2}));
+    now_ += wait();
+    EXPECT_EQ(refill_.take_turn(now_), 0U);
+}
+
 TEST_F(NeighborRefillTest, WaitsLongerInALargeMeshAndUnderLoad) {
     refill_.restart(1, 1000, {now_, 8});
     EXPECT_GE(wait(), 8 * kRefillFirstWaitMax / 2);

@@ -237,7 +237,7 @@ TEST(RevocationList, SerialsAscendAndFitTheirType) {
 
 TEST(RevocationList, KnowsItsSerials) {
     const RevocationList list = typical_list();
-    for (const std::uint64_t serial : {0, 300, 301})
+    for (const std::uint64_t serial : {0U, 300U, 301U})
         EXPECT_NE(list.find(serial), nullptr) << serial;
     for (const std::uint64_t serial : {std::uint64_t{1}, std::uint64_t{299}, std::uint64_t{302}, kLargest})
         EXPECT_EQ(list.find(serial), nullptr) << serial;

@@ -79,7 +79,7 @@ TEST(RevokedNode, IsOutWithEveryTicketThatItGotUntilThen) {
 
 TEST(RevokedNode, EntriesOfTicketsAreAsBefore) {
     const RevocationList list = list_of({{7, kNow}, {8, kExpiryMax}, {9, kRevokedNodeFrom - 1}});
-    for (const std::uint64_t serial : {7, 8, 9}) {
+    for (const std::uint64_t serial : {7U, 8U, 9U}) {
         EXPECT_TRUE(revokes(list, ticket_of(1, serial))) << serial;
         EXPECT_FALSE(signed_until(*list.find(serial))) << serial;
     }
