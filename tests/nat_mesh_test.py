@@ -96,7 +96,9 @@ def a_silent_relay_cuts_nobody_off(_):
         spare = Node(GRAPEVINE, lab.host("spare"), "--mesh", "mesh1", "--type", "gateway", "--serve-relay", "--seed",
                      gateway.ticket).wait_ready()
         for node in nodes.values():
-            cli.wait_until(lambda node=node: len(relays_of(node)) == 2, SECONDS, f"{node.name} is reached by two relays")
+            def uses_both(node=node):  # A relay has a URL for each IP version.
+                return all(any(is_relay(one, url) for url in relays_of(node)) for one in (gateway, spare))
+            cli.wait_until(uses_both, SECONDS, f"{node.name} is reached by two relays")
             cli.wait_until(lambda node=node: len(known_to(node) or ()) == 4, SECONDS, f"{node.name} knows everybody")
         home = next(one for one in (gateway, spare) if is_relay(one, relays_of(nodes["other"])[0]))
         home.process.send_signal(signal.SIGSTOP)
