@@ -7,7 +7,7 @@ import sys
 import cli_support as cli
 import nat_lab
 from nat_lab.nodes import Node
-from reach_support import GRAPEVINE, Network
+from reach_support import GRAPEVINE, Network, pause
 
 SECONDS = 30
 
@@ -56,6 +56,7 @@ def a_sender_on_a_thin_uplink_stays_a_member(_):
         network = Network(lab, router_a="home")
         expect_all_through(network)
         network.edges["a"].set_link(uplink=8000)
+        pause(1)  # The case is a new transfer. A link that slows down during one is a known limit (docs/limits.md).
         assert network.gets_through("a", "b", SECONDS), network.said("a", "b")
         story = network.nodes["gateway"].answer("why", network.nodes["a"].name)["events"]
         assert all(event["kind"] != "died" for event in story), story
