@@ -55,6 +55,10 @@ TEST(Reach, ADialThatHasJustBegunDoesNotHideTheCauseOfTheLastFailure) {
             << "grapevine sim reach --seed " << seed;
 }
 
+TEST(Reach, ANarrowPathIsStillNamedAfterThePeerWasAway) {
+    EXPECT_EQ(run_reach(random_case(1000), 1000).findings, std::vector<std::string>());
+}
+
 TEST(Reach, AWholeMeshBehindOneRouterIsReached) {
     expect_all_through({.meshes = Meshes::two,
                         .router_b = Router::home,

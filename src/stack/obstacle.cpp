@@ -53,7 +53,7 @@ std::string_view name(ObstacleKind kind) {
 
 ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const History* history,
                          const paths::OwnAddresses& own) {
-    if (history != nullptr && std::ranges::any_of(history->tried, [](const auto& tried) { return tried.knocks > 0; }))
+    if (history != nullptr && std::ranges::any_of(history->tried, &TriedAddress::answered_knock))
         return ObstacleKind::too_narrow;
     bool has_version = false;
     for (const paths::Candidate& candidate : addrs) {
@@ -80,8 +80,8 @@ std::string cause_of(ObstacleKind kind) {
         case ObstacleKind::other_network:
             return "it has only private addresses: if it runs, a NAT or a firewall may be in between";
         case ObstacleKind::too_narrow:
-            return "it answers small datagrams only, so the path seems to drop packets of 1,200 bytes, which QUIC "
-                   "needs, or to lose most packets";
+            return "it has answered small datagrams only: if it still runs, the path seems to drop packets of 1,200 "
+                   "bytes, which QUIC needs, or to lose most packets";
         case ObstacleKind::fell_silent: return "if it still runs, a firewall or a broken network is in between";
         default: return {};
     }

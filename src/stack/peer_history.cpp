@@ -262,7 +262,7 @@ void PeerHistory::settle(const Watched& dial, AddressFate answered, AddressFate 
             one.fate = answered;
         else if (one.fate == AddressFate::trying)
             one.fate = others;
-        one.knocks = winner != nullptr || one.knocks == 0 ? 0 : one.knocks - 1;
+        if (one.fate != AddressFate::no_answer) one.answered_knock = false;
         one.settled = one.fate;
         one.settled_at = now;
     }
@@ -317,7 +317,7 @@ void PeerHistory::path_changed(const paths::PathChanged& changed, const std::str
 void PeerHistory::on_knock_answered(const base::SocketAddr& remote) {
     for (const auto& [connection, watched] : watched_)
         if (is_dial(watched.seen) && std::ranges::count(watched.addrs, remote) > 0)
-            tried(history_of_peer(watched.seen.peer), remote).knocks = 2;
+            tried(history_of_peer(watched.seen.peer), remote).answered_knock = true;
 }
 
 void PeerHistory::dials_in_vain(const base::EndpointId& peer, base::TimePoint now) {

@@ -76,8 +76,8 @@ struct TriedAddress {
     // Of the last dial that has ended: a new one hides in `fate` what became of the one before. trying: none has.
     AddressFate settled = AddressFate::trying;
     base::TimePoint settled_at{};
-    // A small datagram was answered there since the last handshake, and during this dial or the one before.
-    std::uint8_t knocks = 0;
+    // A small datagram was answered there since the last handshake. Silence does not refute that the path is narrow.
+    bool answered_knock = false;
 };
 
 // How a member came to be known; absent once it is none.
