@@ -91,6 +91,12 @@ struct NodeOptions {
     /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
     /// message within the last ten seconds.
     std::vector<std::string> open{};
+    /// For so long an open stream waits for a peer that does not answer, also if the mesh has declared it dead: 0 to 24 h.
+    /// The shorter setting of its two ends counts.
+    std::chrono::milliseconds stream_outage{60000};
+    /// What all open streams may hold of unread and unacknowledged data, in MiB; at least 1. Windows shrink as it fills
+    /// (docs/delivery.md).
+    std::uint32_t stream_memory_mib = 512;
 };
 
 /// One row of the directory: a node as this node knows it.
@@ -404,8 +410,8 @@ public:
 
     /// Opens a stream of bytes to whoever the name means. `done` is called exactly once: with `acknowledged`, and then
     /// the listener hears of the stream until it ends, or with how it failed, and then the listener is gone. The
-    /// deadline is that of opening; a stream lives as long as the connection that carries it. Options that repeat or
-    /// order have no meaning for streams. At most 8 streams of one node, and 256 of all, are open at a node.
+    /// deadline is that of opening; an open stream has no timeout but NodeOptions::stream_outage. At most 8,192
+    /// streams of one node, and 16,384 of all, are open at a node; further ones wait until their deadline.
     Status open_stream(std::string_view name, std::chrono::milliseconds deadline,
                        std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
     /// Takes streams that are addressed by this very name; with the empty name, all others.

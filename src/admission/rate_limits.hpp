@@ -1,7 +1,7 @@
 #pragma once
 
 // Token buckets that limit how many frames of each class a peer may send. They apply to members, visitors and outsiders
-// alike. The caller asks before it decodes a frame.
+// alike. The caller asks before it decodes a frame. Messages and streams have no rate: their windows make the sender wait.
 //
 // Rules
 //  1. A frame over its limit is refused before any work is done for it, and counted by class.
@@ -34,8 +34,6 @@ enum class FrameClass : std::uint8_t {
     signed_message,  // Of gossip, and of the backbone.
     revocations,     // Each may cost a verification, and nobody needs to say one often.
     lookup,          // Where somebody is.
-    delivery,        // A message, its outcome, a window.
-    stream,          // One that carries a large message, or was opened by an application.
     watch,           // A stream by which a whole directory is told.
     doubtful,  // Signed messages of gossip that the directory has no use for, and that are passed on all the same.
     count_,
@@ -45,16 +43,14 @@ std::string_view name(FrameClass frames);
 
 using FrameLimits = std::array<base::RateLimit, kFrameClasses>;
 inline constexpr FrameLimits kFrameLimits{{
-    {2, 16},           // hello
-    {20, 64},          // probe
-    {64, 256},         // exchange
-    {1000, 4000},      // signed message
-    {1, 8},            // revocations
-    {200, 1000},       // lookup: a gateway asks for its whole mesh
-    {100000, 200000},  // delivery: more than a node can handle; its windows are what holds a sender back
-    {50, 200},         // stream
-    {1, 4},            // watch
-    {20, 1024},        // doubtful: a new link repeats the gossip of some seconds
+    {2, 16},       // hello
+    {20, 64},      // probe
+    {64, 256},     // exchange
+    {1000, 4000},  // signed message
+    {1, 8},        // revocations
+    {200, 1000},   // lookup: a gateway asks for its whole mesh
+    {1, 4},        // watch
+    {20, 1024},    // doubtful: a new link repeats the gossip of some seconds
 }};
 
 struct RateConfig {

@@ -21,8 +21,8 @@ constexpr base::DurationRange kIntervals{std::chrono::milliseconds(50), std::chr
                                          std::chrono::milliseconds(1)};
 constexpr base::DurationRange kStalenesses{std::chrono::milliseconds(50), std::chrono::hours(24),
                                            std::chrono::milliseconds(1)};
-constexpr base::DurationRange kClockOffsets{std::chrono::milliseconds(0), std::chrono::hours(24),
-                                            std::chrono::milliseconds(1)};
+constexpr base::DurationRange kUpToADay{std::chrono::milliseconds(0), std::chrono::hours(24),
+                                        std::chrono::milliseconds(1)};
 constexpr int kStalenessIntervals = 3;  // A refresh may be lost twice before a living node is dropped.
 constexpr std::uint64_t kMillicoresMax = 1'024'000;
 constexpr std::uint64_t kMemoryKibMax = 0xffff'ffff;
@@ -64,7 +64,7 @@ std::string without_sign(const std::string& text) {
 }
 
 base::Status check_offset(const Setting& setting, const std::string& text) {
-    return check_time<kClockOffsets>(setting, without_sign(text));
+    return check_time<kUpToADay>(setting, without_sign(text));
 }
 
 // What has a parser of its own.
@@ -189,6 +189,11 @@ constexpr std::array<Setting, kSettingCount> kTable{{
     {SettingId::allow_faults, "--allow-faults", Arity::none, "",
      "for tests: let local programs inject faults into this node, as lost packets or a full disk", "false",
      "MESH_ALLOW_FAULTS", "allow_faults", check_switch},
+    {SettingId::stream_outage, "--stream-outage", Arity::one, "TIME",
+     "how long open streams wait for a peer that does not answer; a number alone is in ms", "60000",
+     "MESH_STREAM_OUTAGE_MS", "stream_outage_ms", check_time<kUpToADay>},
+    {SettingId::stream_memory, "--stream-memory", Arity::one, "MIB", "what all open streams may buffer", "512",
+     "MESH_STREAM_MEMORY", "stream_memory_mib", check_number<kMemoryKibMax / 1024>},
 }};
 
 }  // namespace
@@ -265,7 +270,8 @@ base::Result<Settings> Settings::load(const Parsed& flags, const Environment& en
 
 // What is called gossip_interval_ms is shown in milliseconds, also if somebody wrote "2s".
 void Settings::write_times() {
-    for (const SettingId id : {SettingId::gossip_interval, SettingId::staleness, SettingId::clock_offset}) {
+    for (const SettingId id :
+         {SettingId::gossip_interval, SettingId::staleness, SettingId::clock_offset, SettingId::stream_outage}) {
         const auto in_ms = std::chrono::duration_cast<std::chrono::milliseconds>(time(id));
         values_[static_cast<std::size_t>(id)].items = {std::to_string(in_ms.count())};
     }
@@ -334,7 +340,7 @@ std::uint64_t Settings::number(SettingId id) const {
 
 base::Duration Settings::time(SettingId id) const {
     const std::string text = at(id).text();
-    const auto time = base::parse_duration("", without_sign(text), kClockOffsets);  // The widest range.
+    const auto time = base::parse_duration("", without_sign(text), kUpToADay);  // The widest range.
     return time.value_or(base::Duration::zero()) * (text.starts_with('-') ? -1 : 1);
 }
 
@@ -384,6 +390,8 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.gossip_interval = std::chrono::duration_cast<milliseconds>(interval);
     options.staleness = std::chrono::duration_cast<milliseconds>(staleness);
     options.clock_offset = std::chrono::duration_cast<milliseconds>(time(SettingId::clock_offset));
+    options.stream_outage = std::chrono::duration_cast<milliseconds>(time(SettingId::stream_outage));
+    options.stream_memory_mib = static_cast<std::uint32_t>(number(SettingId::stream_memory));
     options.mesh = at(SettingId::mesh).text();
     options.type = at(SettingId::type).text();
     options.seeds = at(SettingId::seeds).items;

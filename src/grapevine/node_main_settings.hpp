@@ -51,9 +51,11 @@ enum class SettingId : std::uint8_t {
     dns_origin,
     pkarr,
     dht_bootstrap,
-    allow_faults
+    allow_faults,
+    stream_outage,
+    stream_memory
 };
-inline constexpr std::size_t kSettingCount = 26;
+inline constexpr std::size_t kSettingCount = 28;
 
 struct Setting {
     SettingId id;

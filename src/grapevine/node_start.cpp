@@ -90,6 +90,11 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
     config.serve_relay = options.serve_relay;
     config.advertise = std::move(*advertise);
     config.bind = std::move(*bind);
+    if (options.stream_outage.count() < 0 || options.stream_outage > std::chrono::hours(24))
+        return base::invalid("stream outage: must be 0 to 24 h");
+    if (options.stream_memory_mib == 0) return base::invalid("stream memory: must be at least 1 MiB");
+    config.stack.quic.outage_max = options.stream_outage;
+    config.stack.quic.limits.stream_memory_bytes = std::uint64_t{options.stream_memory_mib} << 20U;
     config.stack.quic.alpns = options.alpns;
     config.stack.mesh = std::move(*mesh);
     return config;

@@ -163,6 +163,12 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
         if (path.route.remote != peer.active && (path.answered_at || is_relayed(path.route.remote))) verify(path, 1);
 }
 
+void PeerPaths::expect_probes(const base::EndpointId& id, PathEffects& out) {
+    Peer* peer = peers_.find(id);
+    if (peer == nullptr || std::exchange(peer->speaks, true)) return;
+    if (const Path* active = find(*peer, peer->active)) out.push_back(use(id, *active));
+}
+
 void PeerPaths::on_quiet(const base::EndpointId& id, base::TimePoint now, PathEffects& out) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
@@ -276,8 +282,7 @@ std::optional<base::EndpointId> PeerPaths::on_datagram(const Route& from, base::
         ++counters_.dropped_forged;
         return std::nullopt;
     }
-    const Path* active = find(peer, peer.active);
-    if (!std::exchange(peer.speaks, true) && active != nullptr) out.push_back(use(id, *active));
+    expect_probes(id, out);
     if (probe->kind == wire::ProbeKind::challenge)
         on_challenge(peer, *keys, from, *probe, datagram.size(), port, now, out);
     else if (peer.open && peer.open->nonce == probe->nonce)

@@ -183,6 +183,8 @@ public:
     void on_moved(const base::EndpointId& peer, const Route& route);
     // The transport waits in vain for an acknowledgement of the peer.
     void on_quiet(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
+    // The peer is known to answer probes, though it may never have got one.
+    void expect_probes(const base::EndpointId& peer, PathEffects& out);
     // Somebody who is not connected waits there: an empty datagram to each, within the budget for unverified addresses,
     // makes the NATs in front of us take what comes from there for an answer.
     void open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out);

@@ -102,9 +102,17 @@ void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
     if (grown.peer_heap_bytes() <= base::strangers::kGapBytesUsual) return;
     if (shared_.peer_heap_bytes <= base::strangers::kGapBytesMax) return;
     base::Holdings<ConnectionRef> holdings;
-    for (const auto& [ref, connection] : connections_)
-        if (connection->peer_heap_bytes() > base::strangers::kGapBytesUsual)
-            holdings.add(ref, shared_.source_of(connection->remote()), connection->peer_heap_bytes());
+    // Behind one lost packet, a fast stream has a whole window out of order. That is no attack.
+    std::uint64_t excusable = shared_.config.limits.stream_memory_bytes / 2;
+    for (const auto& [ref, connection] : connections_) {
+        const std::uint64_t usual =
+            connection->has_isolated_streams() ? 2 * shared_.config.limits.connection_window_bytes : 0;
+        const std::uint64_t excused = std::min<std::uint64_t>({connection->peer_heap_bytes(), usual, excusable});
+        excusable -= excused;
+        if (const std::size_t bytes = connection->peer_heap_bytes() - excused; bytes > base::strangers::kGapBytesUsual)
+            holdings.add(ref, shared_.source_of(connection->remote()), bytes);
+    }
+    if (holdings.bytes() <= base::strangers::kGapBytesMax) return;
     const ConnectionRef most = holdings.take_next_to_go();
     ++shared_.counters.dropped_gaps;
     fine(most, now);

@@ -22,6 +22,7 @@ Connection::Connection(Shared& shared, ConnectionRef ref, Origin origin, base::T
       acknowledged_at_(now) {}
 
 Connection::~Connection() {
+    shared_.budget.change(in_budget_, 0);
     shared_.cids.remove_all(cids);
     if (peer_counted_ && --shared_.per_peer[peer_] == 0) shared_.per_peer.erase(peer_);
     if (conn_ != nullptr) ngtcp2_conn_del(conn_);
@@ -29,7 +30,8 @@ Connection::~Connection() {
 
 // Time as ngtcp2 wants it: never before what it has seen.
 ngtcp2_tstamp Connection::stamp(base::TimePoint now) {
-    last_stamp_ = std::max(last_stamp_, to_native(now) + ahead_);
+    if (suspended_until_) ahead_ = to_time(last_stamp_) - now;
+    last_stamp_ = std::max(last_stamp_, to_native(now + ahead_));
     return last_stamp_;
 }
 
@@ -67,6 +69,8 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         if (has_extensions_) take_news(news, now);
         follow_to_direct_path(packet.remote);
         answered_ = true;
+        outage_ends_.reset();
+        resume(now);
         last_received_ = now;
         ngtcp2_conn_info after{};
         ngtcp2_conn_get_conn_info(conn_, &after);
@@ -82,7 +86,6 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
         if (!also_.empty()) settle_on(packet.remote);
     }
-    streams_.release_held_back();
     acknowledge(packet, may_wait, now);
     if (rv != 0) fail(rv, now);
     if (established_ && tls_ && !ending_ && !tells_address()) finish_tls(now);
@@ -106,7 +109,7 @@ void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint 
 }
 
 void Connection::expire(base::TimePoint now) {
-    if (ending_) return;
+    if (ending_ || waits_out_outage(now)) return;
     if (const Armed over = telling_deadline(); over && *over <= now) return end_unanswered();
     const bool is_timer = expiry_ > last_stamp_;  // A PING that was asked for leaves an expiry at its own time.
     stir();
@@ -123,6 +126,12 @@ void Connection::expire(base::TimePoint now) {
 bool Connection::is_unanswered(base::TimePoint now) const {
     if (!established_ || !waiting_since_ || last_received_ > *waiting_since_) return false;
     return now - *waiting_since_ >= probe_timeout();
+}
+
+base::Duration Connection::smoothed_rtt() const {
+    ngtcp2_conn_info info{};
+    ngtcp2_conn_get_conn_info(conn_, &info);
+    return base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
 }
 
 base::Duration Connection::probe_timeout() const {
@@ -376,18 +385,15 @@ ConnectionStats Connection::stats() const {
         out.local = established_ ? from_native(ngtcp2_conn_get_path(conn_)->local) : local_;
     out.created = created_;
     out.last_received = last_heard();
-    ngtcp2_conn_info info{};
-    ngtcp2_conn_get_conn_info(conn_, &info);
-    out.smoothed_rtt = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
+    out.smoothed_rtt = smoothed_rtt();
     out.bytes_sent = bytes_sent_;
     out.bytes_received = bytes_received_;
     out.packets_lost = frames_lost_;
     out.handshake_complete = established_;
     out.early_data = early_data_;
-    for (const auto& [ref, stream] : streams_.all()) {
-        out.packets_lost += stream.closed ? 0 : ngtcp2_conn_get_stream_loss_count(conn_, ref.value);
+    out.streams_open = out.streams_isolated = streams_.isolated();
+    for (const auto& [ref, stream] : streams_.ordinary())
         out.streams_open += stream.closed ? 0 : 1;
-    }
     return out;
 }
 

@@ -141,18 +141,22 @@ public:
     void close(CloseCause cause, std::uint64_t code, std::string_view reason, base::TimePoint now);
 
     // The application's side of streams and datagrams; see Endpoint.
-    base::Result<StreamRef> open_stream(Direction direction);
+    base::Result<StreamRef> open_stream(Direction direction, std::uint64_t reserve);
+    void isolate(StreamRef ref);
+    [[nodiscard]] bool has_isolated_streams() const { return streams_.isolated() > 0; }
     base::Result<std::size_t> write_stream(StreamRef ref, base::ByteView data, bool fin);
     void reset_stream(StreamRef ref, std::uint64_t code);
     void stop_sending(StreamRef ref, std::uint64_t code);
-    void consume(StreamRef ref, std::size_t bytes);
+    void consume(StreamRef ref, std::size_t bytes, base::TimePoint now);
     base::Status send_datagram(base::ByteView data);
-    [[nodiscard]] std::size_t unacknowledged(StreamRef ref) const;
+    [[nodiscard]] SendState send_state(StreamRef ref) const;
     [[nodiscard]] std::size_t unacknowledged_answers() const;
     [[nodiscard]] std::size_t peer_heap_bytes() const { return heap_.bytes(); }
     // Gives the peer the whole window, of which an unproven one has a part.
     void open_window();
+    [[nodiscard]] base::Duration smoothed_rtt() const;
     void ping() { ping_wanted_ = is_stirred_ = true; }
+    void resume(base::TimePoint now);
     void probe(base::Now now);
     // ngtcp2 may have something to send that must not wait.
     void stir() { is_stirred_ = true; }
@@ -185,7 +189,9 @@ public:
     // Something that the application wants sent, and may be.
     [[nodiscard]] bool has_data() const { return established_ && (!datagrams_.empty() || streams_.any_ready()); }
     // An echo changes nothing but when the peer was heard, and write() sends nothing but its answer.
-    [[nodiscard]] bool needs_only_echoes() const { return !is_stirred_ && !ending_ && echoes_ && echoes_->are_known(); }
+    [[nodiscard]] bool needs_only_echoes() const {
+        return !is_stirred_ && !ending_ && !suspended_until_ && echoes_ && echoes_->are_known();
+    }
     [[nodiscard]] bool ended() const { return ending_.has_value(); }
     [[nodiscard]] Ending& ending() { return *ending_; }
     [[nodiscard]] const Dialing& dialing() const { return *dialing_; }
@@ -242,7 +248,6 @@ private:
     // Whether an acknowledgement is overdue; and what that is judged by, after each write.
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
-    [[nodiscard]] std::uint64_t data_in_flight() const;  // Bytes of streams.
     [[nodiscard]] bool is_flight_full(base::TimePoint now);
     void note_stall(base::TimePoint now);
     void restart_dial(base::TimePoint now);
@@ -309,7 +314,23 @@ private:
     void limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now);
     [[nodiscard]] std::uint64_t first_window() const;
 
+    // Streams.
+    Stream& add_stream(StreamRef ref);
     void forget_stream(StreamRef ref);
+    [[nodiscard]] std::uint64_t first_stream_window(Direction direction) const;
+    [[nodiscard]] std::uint64_t window_of(const Stream& stream) const;
+    [[nodiscard]] std::uint64_t unsent_max(const Stream& stream) const;
+    [[nodiscard]] std::uint64_t buffer_max(const Stream& stream) const;
+    [[nodiscard]] std::size_t room_of(const Stream& stream) const;
+    void on_stream_credit(StreamRef ref);
+    void offer_room(Stream& stream);
+    void account(Stream& stream);
+    void count_losses(Stream& stream);
+
+    // Outages.
+    [[nodiscard]] Armed suspension_due() const;
+    // True: the connection is suspended, or has ended.
+    bool waits_out_outage(base::TimePoint now);
 
     Shared& shared_;
     const ConnectionRef ref_;
@@ -339,6 +360,7 @@ private:
     bool was_echo_off_ = false;         // The round trip of the last one was not QUIC's.
     std::uint8_t measuring_pings_ = 0;  // Probes that are not to be echoes.
     bool is_elsewhere_ = false;         // Steered to another address since the peer was quiet.
+    bool is_resumed_ = false;           // After an outage, and nothing was written since.
     bool has_moved_ = false;
     bool reset_seen_ = false;
     bool pacing_ = false;  // The last write stopped with more to send.
@@ -348,11 +370,15 @@ private:
     base::SocketAddr remote_;
     base::SocketAddr local_;  // Incoming, during the handshake.
     StreamTable streams_;
+    std::uint64_t data_in_flight_ = 0;  // Bytes of streams.
+    std::uint64_t in_budget_ = 0;       // The sum of Stream::in_budget.
     base::BoundedQueue<base::Bytes> datagrams_;
     std::optional<Ending> ending_;
 
     ngtcp2_tstamp last_stamp_ = 0;
-    ngtcp2_tstamp ahead_ = 0;  // Of the real time, as ngtcp2 sees it (jump_to_probe).
+    base::Duration ahead_{};  // By which ngtcp2's clock is ahead (jump_to_probe), or behind after an outage.
+    Armed suspended_until_;   // The next challenge.
+    Armed outage_ends_;       // From the first suspension until a packet comes.
     ngtcp2_tstamp expiry_ = UINT64_MAX;
     base::TimePoint created_;
     Armed ack_due_;

@@ -94,16 +94,14 @@ struct Callbacks {
     static int stream_open(ngtcp2_conn*, std::int64_t id, void* user) {
         Connection& connection = self(user);
         if (connection.announce_early() != 0) return NGTCP2_ERR_CALLBACK_FAILURE;
-        Stream& stream = connection.streams_.add(StreamRef{id}, connection.shared_.ledger);
+        Stream& stream = connection.add_stream(StreamRef{id});
         stream.writable = stream.ref.is_bidirectional();
         connection.shared_.events.push(StreamOpened{connection.ref_, stream.ref});
         return 0;
     }
 
-    static int stream_close(ngtcp2_conn* conn, std::uint32_t flags, std::int64_t id, std::uint64_t code, void* user,
-                            void*) {
+    static int stream_close(ngtcp2_conn*, std::uint32_t flags, std::int64_t id, std::uint64_t code, void* user, void*) {
         const bool has_code = (flags & NGTCP2_STREAM_CLOSE_FLAG_APP_ERROR_CODE_SET) != 0;
-        self(user).frames_lost_ += ngtcp2_conn_get_stream_loss_count(conn, id);
         self(user).on_stream_closed(StreamRef{id}, has_code ? std::optional(code) : std::nullopt);
         return 0;
     }
@@ -113,8 +111,8 @@ struct Callbacks {
         return 0;
     }
 
-    static int extend_stream_data(ngtcp2_conn*, std::int64_t, std::uint64_t, void* user, void*) {
-        self(user).streams_.release_held_back();
+    static int extend_stream_data(ngtcp2_conn*, std::int64_t id, std::uint64_t, void* user, void*) {
+        self(user).on_stream_credit(StreamRef{id});
         return 0;
     }
 

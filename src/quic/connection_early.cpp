@@ -25,7 +25,7 @@ void Connection::offer_early_data() {
 // was sent, which comes to the same.
 void Connection::settle_early_data() {
     if (origin_ != Origin::outgoing) return;
-    const bool used = !streams_.all().empty();
+    const bool used = !streams_.ordinary().empty();
     const bool accepted = early_offered_ && tls_->early_data_accepted();
     if (used) {
         early_data_ = accepted ? EarlyData::accepted : EarlyData::rejected;
@@ -38,9 +38,12 @@ void Connection::settle_early_data() {
 
 void Connection::open_again() {
     streams_.park();
-    for (auto& [ref, stream] : streams_.all())
+    data_in_flight_ = 0;
+    for (auto& [ref, stream] : streams_.ordinary()) {
         open_again(stream);
-    std::erase_if(streams_.all(), [](const auto& entry) { return entry.second.closed; });
+        data_in_flight_ += stream.out.in_flight();
+    }
+    std::erase_if(streams_.ordinary(), [](const auto& entry) { return entry.second.closed; });
 }
 
 // Streams of each direction are numbered in the order in which they are opened, so the ids come out as before. A server

@@ -60,6 +60,7 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     }
     if (heard == Echoes::Heard::answer) {
         echo_due_.reset();
+        resume(now);
         const auto off = std::chrono::abs(now - echo_sent_ - echo_rtt_) / std::max(kRttNoise, echo_rtt_ / 8);
         const bool is_off = off > 0 && echo_multiplier_ == 1;
         if (std::exchange(was_echo_off_, is_off) && is_off)
@@ -82,10 +83,8 @@ void Connection::write_echoes(PacketBatch& batch, base::TimePoint now) {
     if (echoes_->owes_answer()) send(echoes_->answer(peer));
     if (!asks) return;
     send(echoes_->ask(peer));
-    ngtcp2_conn_info info{};
-    ngtcp2_conn_get_conn_info(conn_, &info);
     echo_sent_ = now;
-    echo_rtt_ = base::Duration(static_cast<base::Duration::rep>(info.smoothed_rtt));
+    echo_rtt_ = smoothed_rtt();
     if (echoes_->are_known()) echo_due_ = now + probe_timeout() * echo_multiplier_;
 }
 

@@ -44,9 +44,9 @@ ngtcp2_transport_params Connection::make_params() const {
     params.max_idle_timeout = to_native(shared_.config.idle_timeout);
     params.max_udp_payload_size = kReceiveBytesMax;
     params.initial_max_data = first_window();
-    params.initial_max_stream_data_bidi_local = limits.stream_window_bytes;
-    params.initial_max_stream_data_bidi_remote = limits.stream_window_bytes;
-    params.initial_max_stream_data_uni = limits.stream_window_bytes;
+    params.initial_max_stream_data_bidi_local = first_stream_window(Direction::bidirectional);
+    params.initial_max_stream_data_bidi_remote = first_stream_window(Direction::bidirectional);
+    params.initial_max_stream_data_uni = first_stream_window(Direction::unidirectional);
     params.initial_max_streams_bidi = limits.streams_bidi_max;
     params.initial_max_streams_uni = limits.streams_uni_max;
     params.active_connection_id_limit = kActiveCids;

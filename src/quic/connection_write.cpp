@@ -70,11 +70,11 @@ void Connection::limit_amplification(Destination& to, std::size_t bytes, base::T
 void Connection::write(PacketBatch& batch, base::TimePoint now) {
     if (ending_) return;
     write_echoes(batch, now);
-    if (!std::exchange(is_stirred_, false)) return;
+    if (suspended_until_ || !std::exchange(is_stirred_, false)) return;
     ack_due_.reset();
     ack_bytes_ = 0;
     bool ping = std::exchange(ping_wanted_, false) && established_;
-    if (is_found_again(now)) {
+    if (std::exchange(is_resumed_, false) || is_found_again(now)) {
         ping = true;
         if (ngtcp2_conn_get_cwnd_left(conn_) == 0) jump_to_probe(batch, now);
         if (ending_) return;
@@ -107,19 +107,12 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     note_stall(now);
 }
 
-std::uint64_t Connection::data_in_flight() const {
-    std::uint64_t bytes = 0;
-    for (const auto& [ref, stream] : streams_.all())
-        bytes += stream.out.size() - stream.out.unsent_bytes();
-    return bytes;
-}
-
-// ngtcp2's count is the cheaper one, but may include lost probes for ever (end_if_stuck).
+// ngtcp2's count may include lost probes for ever (end_if_stuck).
 bool Connection::is_flight_full(base::TimePoint now) {
     const std::uint64_t in_flight = bytes_in_flight();
     flight_limit_.on_sending(in_flight, now);
     const std::uint64_t limit = flight_limit_.bytes();
-    if (!established_ || in_flight < limit || data_in_flight() < limit) return false;
+    if (!established_ || in_flight < limit || data_in_flight_ < limit) return false;
     flight_limit_.on_reached();
     if (flight_limit_.tells_slow()) shared_.events.push(PeerQuiet{ref_});  // Another path may be faster.
     return true;
@@ -129,7 +122,7 @@ bool Connection::is_flight_full(base::TimePoint now) {
 void Connection::note_stall(base::TimePoint now) {
     const bool has_progressed = std::exchange(has_progressed_, false);
     if (has_progressed) stalls_ = 0;
-    if (bytes_in_flight() == 0 || data_in_flight() == 0) return unacknowledged_since_.reset();
+    if (bytes_in_flight() == 0 || data_in_flight_ == 0) return unacknowledged_since_.reset();
     if (has_progressed || !unacknowledged_since_) unacknowledged_since_ = now;
     const bool is_heard = last_received_ > *unacknowledged_since_;
     if (!is_heard || now - *unacknowledged_since_ < kStalledAfter * probe_timeout()) return;
@@ -162,7 +155,7 @@ void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
     for (int timer = 0; timer < kTimersMax && bytes_in_flight() == before; ++timer) {
         const ngtcp2_tstamp due = std::max(ngtcp2_conn_get_expiry(conn_), last_stamp_);
         if (due - last_stamp_ > to_native(kJumpMax)) return;
-        ahead_ += due - last_stamp_;
+        ahead_ += to_time(due) - to_time(last_stamp_);
         last_stamp_ = due;
         if (const int rv = ngtcp2_conn_handle_expiry(conn_, due); rv != 0) return fail(rv, now);
         bool tries_also = false;
@@ -296,6 +289,7 @@ ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8
                                                       stream->ref.value, vectors.data(), count, ts);
     if (taken >= 0 && (rv > 0 || rv == NGTCP2_ERR_WRITE_MORE)) {
         stream->out.sent(static_cast<std::size_t>(taken));
+        data_in_flight_ += static_cast<std::uint64_t>(taken);
         if (taken > 0) stuck_since_.reset();
         stream->fin_sent = stream->fin_sent || (fin && static_cast<std::size_t>(taken) == offered);
         streams_.end_turn(*stream);
@@ -306,7 +300,7 @@ ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8
 // True if `rv` concerns this stream alone, which then leaves the turn.
 bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
     switch (rv) {
-        case NGTCP2_ERR_STREAM_DATA_BLOCKED: streams_.hold_back(stream); return true;
+        case NGTCP2_ERR_STREAM_DATA_BLOCKED: streams_.leave(stream); return true;
         case NGTCP2_ERR_STREAM_SHUT_WR: on_stream_stopped(stream, 0); [[fallthrough]];
         case NGTCP2_ERR_STREAM_NOT_FOUND: streams_.retire(stream); return true;
         default: return false;
@@ -315,9 +309,11 @@ bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
 
 Armed Connection::deadline(base::TimePoint now) const {
     if (ending_) return std::nullopt;
+    if (suspended_until_) return std::max(*suspended_until_, now + kSpinGuard);
     Armed due = traversal_ ? traversal_->next_deadline() : telling_deadline();
     due = base::earliest(due, base::earliest(ack_due_, echo_due_));
-    if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_ - std::min(expiry_, ahead_))));
+    due = base::earliest(due, suspension_due());
+    if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_) - ahead_));
     if (!due || *due > now) return due;
     return now + (pacing_ ? kPacingGuard : kSpinGuard);
 }

@@ -56,10 +56,18 @@ std::optional<Event> Endpoint::poll_event() {
     return impl_->shared().events.pop();
 }
 
-base::Result<StreamRef> Endpoint::open_stream(ConnectionRef connection, Direction direction) {
+base::Result<StreamRef> Endpoint::open_stream(ConnectionRef connection, Direction direction, std::uint64_t reserve) {
     Connection* found = impl_->touch(connection);
     if (found == nullptr) return unknown_connection(connection);
-    return found->open_stream(direction);
+    return found->open_stream(direction, reserve);
+}
+
+void Endpoint::isolate(ConnectionRef connection, StreamRef stream) {
+    if (Connection* found = impl_->touch(connection)) found->isolate(stream);
+}
+
+void Endpoint::resume(ConnectionRef connection, base::TimePoint now) {
+    if (Connection* found = impl_->visit(connection)) found->resume(now);
 }
 
 base::Result<std::size_t> Endpoint::write(ConnectionRef connection, StreamRef stream, base::ByteView data, bool fin) {
@@ -68,9 +76,9 @@ base::Result<std::size_t> Endpoint::write(ConnectionRef connection, StreamRef st
     return found->write_stream(stream, data, fin);
 }
 
-std::size_t Endpoint::unacknowledged(ConnectionRef connection, StreamRef stream) const {
+SendState Endpoint::send_state(ConnectionRef connection, StreamRef stream) const {
     const Connection* found = impl_->find(connection);
-    return found == nullptr ? 0 : found->unacknowledged(stream);
+    return found == nullptr ? SendState{} : found->send_state(stream);
 }
 
 std::size_t Endpoint::unacknowledged_answers(ConnectionRef connection) const {
@@ -95,7 +103,7 @@ void Endpoint::stop_sending(ConnectionRef connection, StreamRef stream, std::uin
 }
 
 void Endpoint::consume(ConnectionRef connection, StreamRef stream, std::size_t bytes) {
-    if (Connection* found = impl_->visit(connection)) found->consume(stream, bytes);
+    if (Connection* found = impl_->visit(connection)) found->consume(stream, bytes, impl_->now());
 }
 
 base::Status Endpoint::send_datagram(ConnectionRef connection, base::ByteView data) {

@@ -80,7 +80,17 @@ public:
     [[nodiscard]] bool take_echo(const ReceivedDatagram& datagram, base::TimePoint now, const TransmitSink& sink);
 
     // Errors: unknown or closing connection, or no stream credit (code exhausted; StreamsAvailable follows).
-    base::Result<StreamRef> open_stream(ConnectionRef connection, Direction direction);
+    // The last `reserve` streams of the credit are left to other callers.
+    base::Result<StreamRef> open_stream(ConnectionRef connection, Direction direction, std::uint64_t reserve = 0);
+    // Makes a bidirectional stream behave as a TCP connection of its own. The caller limits the number of these, and
+    // the peer must be a grapevine endpoint.
+    // - It no longer counts against the connection's number of streams, nor, while Limits::stream_memory_bytes last,
+    //   against its window. So it holds up no other stream if nobody reads it.
+    // - Its window and its send buffer follow the bandwidth-delay product (flow_control.hpp).
+    // - Its connection outlives an outage of Config::outage_max.
+    void isolate(ConnectionRef connection, StreamRef stream);
+    // The peer was heard on another connection, so the outage of this one may be over.
+    void resume(ConnectionRef connection, base::TimePoint now);
     // Takes as much as the send buffer has room for and returns that; less than given means StreamWritable will follow.
     // `fin` ends the stream, and counts only when everything was taken. Unknown stream: error.
     base::Result<std::size_t> write(ConnectionRef connection, StreamRef stream, base::ByteView data, bool fin);
@@ -90,9 +100,9 @@ public:
     void consume(ConnectionRef connection, StreamRef stream, std::size_t bytes);
     base::Status send_datagram(ConnectionRef connection, base::ByteView data);
 
-    // What was written to the stream and the peer has not acknowledged, in bytes.
-    [[nodiscard]] std::size_t unacknowledged(ConnectionRef connection, StreamRef stream) const;
-    // The same for all streams that the peer opened.
+    // Zeroes for a stream that is gone.
+    [[nodiscard]] SendState send_state(ConnectionRef connection, StreamRef stream) const;
+    // The unacknowledged bytes of all streams that the peer opened, and that are not isolated.
     [[nodiscard]] std::size_t unacknowledged_answers(ConnectionRef connection) const;
 
     // With Config::awaits_proof: this incoming connection is worth its place (unproven.hpp). No effect on others.

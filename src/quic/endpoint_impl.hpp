@@ -57,6 +57,9 @@ public:
     [[nodiscard]] Shared& shared() { return shared_; }
     [[nodiscard]] const Shared& shared() const { return shared_; }
 
+    // Of the latest input.
+    [[nodiscard]] base::TimePoint now() const { return now_; }
+
 private:
     struct Answer {
         Destination destination;

@@ -161,6 +161,7 @@ struct PathChanged {  // The peer's address moved and was validated.
 // large packets only. And now and then on a path that is slow (flight_limit.hpp).
 struct PeerQuiet {
     ConnectionRef connection;
+    bool is_outage = false;  // The connection is suspended (connection_outage.cpp). Said once a second.
 };
 // A handshake that somebody else began and that came to nothing. Until it is over nobody has proven who they are, and
 // often not even that `remote` is theirs.
@@ -191,11 +192,13 @@ struct Limits {
     std::size_t retry_above_handshakes = 64;  // From here on every new Initial must first prove its address (Retry).
     std::uint64_t streams_bidi_max = 100;     // As iroh grants.
     std::uint64_t streams_uni_max = 100;
-    std::uint64_t stream_window_bytes = 1'250'000;  // As iroh.
+    std::uint64_t stream_window_bytes = 1'250'000;  // As iroh. A bidirectional stream begins with less.
     std::uint64_t connection_window_bytes = 16U << 20U;
     std::size_t send_buffer_bytes = 1U << 20U;  // Per stream: unacknowledged and unsent bytes that write() accepts.
-    std::size_t datagram_queue_max = 64;        // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
-    std::size_t events_max = 65536;             // Undelivered events; beyond it reading stops (flow control).
+    // For all isolated streams: room for 8,192 that nobody reads, or for some tens at 1 Gbit/s and 100 ms.
+    std::uint64_t stream_memory_bytes = 512U << 20U;
+    std::size_t datagram_queue_max = 64;  // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
+    std::size_t events_max = 65536;       // Undelivered events; beyond it reading stops (flow control).
 };
 
 // Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
@@ -209,6 +212,8 @@ struct Config {
     std::vector<std::string> alpns;  // Served, in order of preference. None: no connection is accepted. See check().
     base::Duration idle_timeout = base::Duration(std::chrono::seconds(30));  // As iroh.
     base::Duration keep_alive = base::Duration(std::chrono::seconds(5));     // As iroh; zero switches it off.
+    // For so long, a connection with an isolated stream waits for a silent peer (connection_outage.cpp).
+    base::Duration outage_max = base::Duration(std::chrono::seconds(60));
     base::Duration handshake_timeout = base::Duration(std::chrono::seconds(10));
     // Gives out and keeps session tickets (session_tickets.hpp), accepts early data, and lets a dial with a ticket at
     // hand carry some: open_stream() and write() then work at once after connect(). Early data lacks forward secrecy
@@ -245,10 +250,17 @@ struct Steering {
     friend bool operator==(const Steering&, const Steering&) = default;
 };
 
+// The sending side of a stream, in bytes.
+struct SendState {
+    std::size_t room = 0;            // That write() would take.
+    std::size_t unacknowledged = 0;  // Written, and not acknowledged by the peer.
+};
+
 // What the endpoint counted since it was made. Every drop has a cause.
 struct Counters {
     std::uint64_t datagrams_received = 0, datagrams_sent = 0, bytes_received = 0, bytes_sent = 0;
     std::uint64_t stream_bytes_written = 0;  // Taken by write().
+    std::uint64_t stream_memory_bytes = 0;   // That isolated streams hold now.
     std::uint64_t handshakes_started = 0, handshakes_completed = 0, handshakes_failed = 0;
     std::uint64_t retries_sent = 0, version_negotiations_sent = 0, stateless_resets_sent = 0, resets_received = 0;
     std::uint64_t dropped_malformed = 0, dropped_unknown_connection = 0, dropped_bad_token = 0;
@@ -281,7 +293,8 @@ struct ConnectionStats {
     base::Duration smoothed_rtt{};
     std::uint64_t bytes_sent = 0, bytes_received = 0, packets_lost = 0;
     std::size_t streams_open = 0;
-    bool handshake_complete = false;  // The peer is here and now, and nothing is a replay.
+    std::size_t streams_isolated = 0;  // Among these.
+    bool handshake_complete = false;   // The peer is here and now, and nothing is a replay.
     EarlyData early_data = EarlyData::none;
 };
 

@@ -9,6 +9,7 @@
 #include "quic/cid_table.hpp"
 #include "quic/dial_budget.hpp"
 #include "quic/event_queue.hpp"
+#include "quic/flow_control.hpp"
 #include "quic/quic_types.hpp"
 #include "quic/secrets.hpp"
 #include "quic/tls.hpp"
@@ -23,6 +24,7 @@ struct Shared {
           secrets(key, rng),
           tls(key, config.alpns, config.zero_rtt ? Resumption::on : Resumption::off, config.certificate),
           events(config.limits.events_max),
+          budget(config.limits.stream_memory_bytes, counters.stream_memory_bytes),
           ledger(ledger_in) {}
 
     [[nodiscard]] std::size_t connections_of(const base::EndpointId& peer) const {
@@ -42,6 +44,7 @@ struct Shared {
     CidTable cids;
     EventQueue events;
     Counters counters;
+    StreamBudget budget;
     DialBudget dial_budget;
     std::size_t peer_heap_bytes = 0;  // See PeerHeap.
     base::Duration recent_rtt{};      // Of all connections. It follows a shorter sample at once, a longer one halfway.

@@ -5,6 +5,13 @@
 #include "base/assert.hpp"
 
 namespace grapevine::quic {
+namespace {
+
+StreamQueue queue_for(const Stream& stream) {
+    return stream.out.unsent_bytes() <= kSparseBytesMax ? StreamQueue::sparse : StreamQueue::bulk;
+}
+
+}  // namespace
 
 void SendBuffer::append(base::ByteView data) {
     size_ += data.size();
@@ -88,36 +95,50 @@ Stream& StreamTable::add(StreamRef ref, telemetry::Ledger& ledger) {
 }
 
 Stream* StreamTable::find(StreamRef ref) {
-    const auto it = streams_.find(ref);
-    return it == streams_.end() ? nullptr : &it->second;
+    for (auto* table : {&streams_, &isolated_})
+        if (const auto it = table->find(ref); it != table->end()) return &it->second;
+    return nullptr;
 }
 
 void StreamTable::erase(StreamRef ref) {
     Stream* stream = find(ref);
-    if (stream != nullptr) {
-        leave(*stream);
-        streams_.erase(ref);
-    }
+    if (stream == nullptr) return;
+    leave(*stream);
+    (stream->isolated ? isolated_ : streams_).erase(ref);
+}
+
+void StreamTable::isolate(Stream& stream) {
+    stream.isolated = true;
+    isolated_.insert(streams_.extract(stream.ref));
+}
+
+std::list<Stream*>& StreamTable::list_of(StreamQueue queue) {
+    return queue == StreamQueue::sparse ? sparse_ : bulk_;
+}
+
+void StreamTable::move_to(StreamQueue queue, Stream& stream) {
+    std::list<Stream*>& list = list_of(queue);
+    if (stream.queue)
+        list.splice(list.end(), list_of(*stream.queue), stream.place);
+    else
+        stream.place = list.insert(list.end(), &stream);
+    stream.queue = queue;
 }
 
 void StreamTable::make_ready(Stream& stream) {
-    if (!stream.ready && !stream.held_back) {
-        stream.ready = true;
-        ready_.push_back(stream.ref);
-    }
+    if (stream.queue) return;
+    move_to(queue_for(stream), stream);
 }
 
 Stream* StreamTable::next_ready() {
-    return ready_.empty() ? nullptr : find(ready_.front());
+    if (!bulk_.empty() && (is_bulk_next_ || sparse_.empty())) return bulk_.front();
+    return sparse_.empty() ? nullptr : sparse_.front();
 }
 
 void StreamTable::end_turn(Stream& stream) {
-    if (stream.ready && ready_.size() == 1 && stream.has_output()) return;
-    if (stream.ready) {
-        std::erase(ready_, stream.ref);
-        stream.ready = false;
-    }
-    if (stream.has_output()) make_ready(stream);
+    is_bulk_next_ = stream.queue == StreamQueue::sparse;
+    if (!stream.has_output()) return leave(stream);
+    move_to(queue_for(stream), stream);
 }
 
 void StreamTable::retire(Stream& stream) {
@@ -126,42 +147,17 @@ void StreamTable::retire(Stream& stream) {
     stream.out.discard_unsent();
 }
 
-void StreamTable::hold_back(Stream& stream) {
-    leave(stream);
-    stream.held_back = true;
-    held_back_.push_back(stream.ref);
-}
-
-void StreamTable::release_held_back() {
-    std::vector<StreamRef> released;
-    released.swap(held_back_);
-    for (const StreamRef ref : released) {
-        Stream* stream = find(ref);
-        stream->held_back = false;
-        make_ready(*stream);
-    }
-}
-
 void StreamTable::park() {
-    ready_.clear();
-    held_back_.clear();
     for (auto& [ref, stream] : streams_) {
-        stream.ready = false;
-        stream.held_back = false;
+        leave(stream);
         stream.fin_sent = false;
         if (!stream.given_up) stream.out.rewind();
     }
 }
 
 void StreamTable::leave(Stream& stream) {
-    if (stream.ready) {
-        std::erase(ready_, stream.ref);
-        stream.ready = false;
-    }
-    if (stream.held_back) {
-        std::erase(held_back_, stream.ref);
-        stream.held_back = false;
-    }
+    if (stream.queue) list_of(*stream.queue).erase(stream.place);
+    stream.queue.reset();
 }
 
 }  // namespace grapevine::quic

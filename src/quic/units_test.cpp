@@ -95,13 +95,31 @@ TEST(StreamTable, StreamsTakeTurns) {
         table.end_turn(*stream);
     }
     EXPECT_EQ(order, "048048");
-    table.hold_back(*table.find(StreamRef{0}));
+    table.leave(*table.find(StreamRef{0}));
     EXPECT_EQ(table.next_ready()->ref.value, 4);
     table.erase(StreamRef{4});
     table.retire(*table.find(StreamRef{8}));
     EXPECT_EQ(table.next_ready(), nullptr);
-    table.release_held_back();
+    table.make_ready(*table.find(StreamRef{0}));
     EXPECT_EQ(table.next_ready()->ref.value, 0);
+}
+
+TEST(StreamTable, ASmallRequestWaitsForOnePacketOfBulkData) {
+    telemetry::Ledger ledger;
+    StreamTable table;
+    for (std::int64_t id = 0; id < 6; ++id) {
+        Stream& stream = table.add(StreamRef{id}, ledger);
+        stream.out.append(base::Bytes(id < 4 ? 100'000 : 1));
+        table.make_ready(stream);
+    }
+    std::string order;
+    for (int i = 0; i < 7; ++i) {
+        Stream* stream = table.next_ready();
+        order += std::to_string(stream->ref.value);
+        stream->out.sent(1);
+        table.end_turn(*stream);
+    }
+    EXPECT_EQ(order, "4051230");
 }
 
 TEST(CidTable, IdsBelongToOneConnectionAndLeaveWithIt) {

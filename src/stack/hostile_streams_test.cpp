@@ -1,5 +1,6 @@
 // A peer that was greeted, and then asks for streams and announces payloads that it should not.
 
+#include "quic/flow_control.hpp"
 #include "services/delivery/byte_streams.hpp"
 #include "stack/hostile_testing.hpp"
 #include "stack/services.hpp"
@@ -103,11 +104,12 @@ TEST_F(HostileStreams, AFloodOfThemIsBoundedAndToldSo) {
     serve();
     const auto connection = greet();
     std::vector<quic::StreamRef> streams;
-    for (std::uint64_t i = 1; i <= 60; ++i)
+    const std::size_t most = delivery::Service{}.concurrency + delivery::Service{}.queue_max;
+    for (std::uint64_t i = 1; i <= most + 10; ++i)
         streams.push_back(send(connection, kBidi, wire::encode(open_stream(i)), false));
-    EXPECT_EQ(counter("streams.live"), services::kByteStreamsOfPeer);
-    EXPECT_EQ(counter("streams.busy_peer"), 60 - services::kByteStreamsOfPeer);
-    EXPECT_EQ(take_all(), services::kByteStreamsOfPeer);
+    EXPECT_EQ(counter("streams.live"), most);
+    EXPECT_EQ(counter("delivery.busy.queue"), 10U);
+    EXPECT_EQ(take_all(), delivery::Service{}.concurrency);
     ASSERT_TRUE(outcome(streams.front()) && outcome(streams.back()));
     EXPECT_EQ(outcome(streams.front())->code, wire::OutcomeCode::acknowledged);
     EXPECT_EQ(outcome(streams.back())->code, wire::OutcomeCode::busy);
@@ -131,9 +133,8 @@ TEST_F(HostileStreams, WhoNeverReadsCostsOneBufferAStream) {
         taken += victim_.services()->streams.write(*stream, piece, node::Last::no, now_).value_or(0);
         exchange();
     }
-    const quic::Limits limits;
-    EXPECT_GE(taken, limits.send_buffer_bytes);
-    EXPECT_LE(taken, limits.send_buffer_bytes + limits.stream_window_bytes);
+    EXPECT_GE(taken, quic::kFirstStreamWindow);
+    EXPECT_LE(taken, quic::kFirstStreamWindow + quic::kStreamShareMin);
     expect_still_serving();
 }
 
@@ -176,7 +177,7 @@ TEST_F(HostileStreams, APayloadThatIsNotWhatWasAnnouncedEndsTheConnection) {
     EXPECT_TRUE(closed(later));
     const auto twice = greet();
     send(twice, kBidi, followed(large(4, 1000), 10), false);
-    send(twice, kBidi, followed(large(4, 1000), 10), false);
+    send(twice, kBidi, followed(large(4, 2000), 10), false);
     EXPECT_TRUE(closed(twice));
     EXPECT_EQ(counter("payloads.violations"), 4U);
     expect_still_serving();

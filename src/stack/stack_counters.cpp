@@ -43,6 +43,7 @@ std::vector<NamedCounter> counters_of(const quic::Counters& c) {
         {"quic.dropped_amplification", c.dropped_amplification},
         {"quic.dropped_gaps", c.dropped_gaps},
         {"quic.dials_retried", c.dials_retried},
+        {"quic.stream_memory_bytes", c.stream_memory_bytes},
         {"quic.tickets_received", c.tickets_received},
         {"quic.tickets_dropped", c.tickets_dropped},
         {"quic.early_data_accepted", c.early_data_accepted},

@@ -130,6 +130,7 @@ void Stack::Impl::send(node::SendMessage& message) {
 
 void Stack::Impl::probe_session(const node::ProbeSession& probe) {
     if (probe.another_incarnation) links_.follow(probe.peer, now_);
+    if (sessions_ && probe.another_incarnation) sessions_->on_restarted(probe.peer);
     if (sessions_) sessions_->probe(probe.peer, now_, wants_.sessions);
 }
 
@@ -214,6 +215,7 @@ void Stack::Impl::carry_out(transport::SessionEffects& effects) {
                            peer_history_.no_session(e.peer, e.end, e.error, now_);
                            streams_->on_session_down(e, now_);
                        },
+                       [&](transport::SessionParked& e) { streams_->on_session_parked(e.connection, now_); },
                        [&](transport::SessionEnded& e) {
                            streams_->on_session_ended(e.connection, now_);
                            if (e.standing) node_.on_session_ended(e.peer, *e.standing, now_);

@@ -42,6 +42,10 @@ bool Stack::Impl::on_path_event(const quic::Event& event) {
         // Of another program, or an older release: probes cannot find out by which path it still answers.
         if (!peer_paths_.speaks(stats->peer) && stats->origin == quic::Origin::outgoing)
             endpoint_.try_also(quiet->connection, node_.candidates(stats->peer, now_));
+        if (quiet->is_outage && sessions_) {
+            peer_paths_.expect_probes(stats->peer, wants_.paths);
+            sessions_->check_on(quiet->connection, now_, wants_.sessions);
+        }
         peer_paths_.on_quiet(stats->peer, now_, wants_.paths);
         return true;
     }

@@ -38,9 +38,7 @@ void Stack::Impl::limit_held_bytes() {
     for (const auto& [connection, bytes] : held) {
         const auto stats = bytes == 0 ? std::nullopt : endpoint_.stats(connection);
         if (!stats) continue;  // It may be closed already.
-        const std::size_t of_application =
-            services_ ? services_->streams.named().unacknowledged_answers(connection) : 0;
-        holdings.add(connection, source_of(stats->remote), bytes - of_application);
+        holdings.add(connection, source_of(stats->remote), bytes);
     }
     while (holdings.bytes() > base::strangers::kHeldBytesMax + (services_ ? services_->delivery.reply_bytes() : 0)) {
         const quic::ConnectionRef connection = holdings.take_next_to_go();

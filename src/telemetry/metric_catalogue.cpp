@@ -165,6 +165,7 @@ constexpr Row kRows[] = {
      "queue",
      {{"delivery.waiting_bytes", "outbox"},
       {"delivery.open_bytes", "inbox"},
+      {"quic.stream_memory_bytes", "streams"},
       {"delivery.large_bytes", "payloads"},
       {"publications.stored_bytes", "publications"},
       {"watchers.waiting_bytes", "watchers"},

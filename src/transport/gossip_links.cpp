@@ -414,7 +414,8 @@ std::optional<quic::ConnectionRef> GossipLinks::current(const base::EndpointId& 
 void GossipLinks::count_held(HeldBytes& out) const {
     for (const auto& [connection, link] : by_connection_)
         for (const auto& [topic, outgoing] : link.outgoing)
-            out[connection] += (outgoing.waiting().size() + endpoint_.unacknowledged(connection, outgoing.stream)) / 2;
+            out[connection] +=
+                (outgoing.waiting().size() + endpoint_.send_state(connection, outgoing.stream).unacknowledged) / 2;
 }
 
 std::optional<base::SocketAddr> GossipLinks::source_of(const base::EndpointId& peer) const {

@@ -54,10 +54,7 @@ void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, b
 
 void MeshSessions::give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out) {
     const auto found = by_peer_.find(peer);
-    if (found == by_peer_.end()) return;
-    const auto connection = found->second;
-    endpoint_.close(connection, kCloseIdle, "no answer", now);
-    end_session(connection, "the peer did not answer", now, out);
+    if (found != by_peer_.end()) on_silent(found->second, "the peer did not answer", now, out);
 }
 
 }  // namespace grapevine::transport

@@ -57,7 +57,7 @@ void MeshSessions::request(Request request, base::TimePoint now, SessionEffects&
     if (const node::SessionChoice session = request.begin.session;
         session == node::SessionChoice::existing || session == node::SessionChoice::any) {
         const auto newest = std::find_if(sessions_.rbegin(), sessions_.rend(), [&](const auto& item) {
-            return item.second.peer == peer && item.second.greeted;
+            return item.second.peer == peer && item.second.greeted && !item.second.parked;
         });
         if (newest != sessions_.rend()) return open(newest->first, newest->second, std::move(request), now, out);
         if (session == node::SessionChoice::existing) return fail(request, "there is no session", out);

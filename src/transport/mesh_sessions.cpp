@@ -176,8 +176,9 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     out.push_back(SessionBegan{peer_of(connection, session)});
     end_former_incarnations(session, now, out);
     if (session.origin == quic::Origin::incoming) return;
-    if (session.wanted) tell_up(connection, session, now, out);
-    open_waiting(connection, session, now, out);
+    const quic::ConnectionRef current = unpark_for(connection, now);
+    if (sessions_.at(current).wanted) tell_up(current, sessions_.at(current), now, out);
+    open_waiting(current, sessions_.at(current), now, out);
 }
 
 void MeshSessions::refuse(quic::ConnectionRef connection, quic::StreamRef stream, wire::RefusalCode code,
@@ -200,12 +201,17 @@ void MeshSessions::end_session(quic::ConnectionRef connection, const std::string
     Session session = std::move(it->second);
     sessions_.erase(it);
     guests_.erase(connection);
+    end_work(connection, session, error, now, out);
+}
+
+void MeshSessions::end_work(quic::ConnectionRef connection, Session& session, const std::string& error,
+                            base::TimePoint now, SessionEffects& out) {
     const auto peer = by_peer_.find(session.peer);
     if (peer != by_peer_.end() && peer->second == connection) by_peer_.erase(peer);
     for (const auto& request : session.waiting)
         fail(request, error, out);
     std::vector<Request> again;
-    for (auto& [stream, exchange] : session.exchanges) {
+    for (auto& [stream, exchange] : std::exchange(session.exchanges, {})) {
         if (!exchange.id) continue;
         exchanges_.erase(*exchange.id);
         if (exchange.again && !session.refused)
@@ -214,7 +220,10 @@ void MeshSessions::end_session(quic::ConnectionRef connection, const std::string
             out.push_back(ExchangeOver{session.peer, *exchange.id, error});
     }
     const auto standing = session.greeted ? std::optional(session.standing) : std::nullopt;
-    out.push_back(SessionEnded{connection, session.peer, standing});
+    if (owns(connection))
+        out.push_back(SessionParked{connection});
+    else
+        out.push_back(SessionEnded{connection, session.peer, standing});
     if (session.wanted || session.told_up) out.push_back(SessionDown{session.peer, end_of(session), error});
     for (Request& repeated : again) {
         repeated.is_second = true;
@@ -268,9 +277,7 @@ void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
         }
         const bool lost = exchange->id && exchange->id->is_ours() && !heard_since(connection, exchange->begun);
         reset_exchange(connection, stream, kCloseViolation, kDeadlinePassed, now, out);
-        if (!lost) continue;
-        endpoint_.close(connection, kCloseIdle, "no answer", now);
-        end_session(connection, "the peer did not answer", now, out);
+        if (lost) on_silent(connection, "the peer did not answer", now, out);
     }
 }
 

@@ -24,6 +24,10 @@
 //     refused.
 // 10. A stream that begins with a frame from a later release is reset, so that its sender knows. Later in a stream,
 //     such a frame is skipped. Both are counted, and the session continues.
+// 11. A silent session with isolated streams (streams.hpp) is not closed; QUIC waits for the end of the outage. If we
+//     dialled it, it is *parked*: for everything but these streams it has ended. Both sides keep dialling. A hello from
+//     another incarnation ends the session. One from the same makes it the current session again, so that outages do
+//     not leave ever more connections behind.
 
 #include <cstdint>
 #include <functional>
@@ -77,6 +81,9 @@ public:
     void probe(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
     // The session that we dialled does not answer: the next request dials anew.
     void give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
+    // The peer may have restarted, or moved. A hello on a new connection tells.
+    void check_on(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out);
+    void on_restarted(const base::EndpointId& peer);
     // Somebody else found that the peer broke a rule on this session.
     void end(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out) {
         violate(connection, rule, now, out);
@@ -128,9 +135,10 @@ private:
         bool greeted = false;  // Both hellos were said.
         PeerRole standing = PeerRole::visitor;
         std::uint64_t incarnation = 0;
-        bool wanted = false;       // By us, for deliveries.
-        bool told_up = false;      // By SessionUp.
-        bool refused = false;      // By the peer, or the peer by us.
+        bool wanted = false;   // By us, for deliveries.
+        bool told_up = false;  // By SessionUp.
+        bool refused = false;  // By the peer, or the peer by us.
+        bool parked = false;
         bool turned_away = false;  // Its hello was refused: it has nothing to say any more.
         std::size_t users = 0;     // Streams of the peer that carry deliveries, and streams by name.
         base::TimePoint idle_since;
@@ -178,6 +186,14 @@ private:
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                      SessionEffects& out);
+    // Ends its exchanges, and its use for deliveries.
+    void end_work(quic::ConnectionRef connection, Session& session, const std::string& error, base::TimePoint now,
+                  SessionEffects& out);
+    // Closes or parks it.
+    void on_silent(quic::ConnectionRef connection, const std::string& error, base::TimePoint now, SessionEffects& out);
+    [[nodiscard]] bool has_isolated_streams(quic::ConnectionRef connection) const;
+    // Returns the session that is the current one now.
+    quic::ConnectionRef unpark_for(quic::ConnectionRef greeted, base::TimePoint now);
     static void tell_up(quic::ConnectionRef connection, Session& session, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] bool is_lost(quic::ConnectionRef connection, Session& session, base::TimePoint now);
     void end_lost(base::TimePoint now, SessionEffects& out);

@@ -97,8 +97,13 @@ struct SessionEnded {
     std::optional<PeerRole> standing;  // Absent: it had not begun.
 };
 
+// A session that we dialled has fallen silent, and is kept for its isolated streams only. SessionDown follows.
+struct SessionParked {
+    quic::ConnectionRef connection;
+};
+
 using SessionEffect = std::variant<FrameCame, ExchangeOver, SessionDialled, SessionBegan, SessionDenied, RefusedByPeer,
-                                   SessionUp, SessionDown, SessionEnded>;
+                                   SessionUp, SessionDown, SessionEnded, SessionParked>;
 using SessionEffects = std::vector<SessionEffect>;
 
 struct SessionCounters {

@@ -35,13 +35,18 @@ void Streams::disconnect(quic::ConnectionRef connection, std::string_view rule) 
     table_.sessions_.end(connection, rule, table_.kernel_.now(), table_.out_);
 }
 
-base::Result<StreamId> Streams::open(quic::ConnectionRef connection) {
-    const auto stream = table_.endpoint_.open_stream(connection, quic::Direction::bidirectional);
+base::Result<StreamId> Streams::open(quic::ConnectionRef connection, std::uint64_t reserve) {
+    const auto stream = table_.endpoint_.open_stream(connection, quic::Direction::bidirectional, reserve);
     if (!stream) return tl::unexpected(stream.error());
     const StreamId id{connection, *stream};
     table_.streams_[id] = {&owner_};
     table_.sessions_.retain(connection);
     return id;
+}
+
+void Streams::isolate(StreamId id) {
+    if (const auto it = table_.streams_.find(id); it != table_.streams_.end()) it->second.is_isolated = true;
+    table_.endpoint_.isolate(id.connection, id.stream);
 }
 
 base::Result<std::size_t> Streams::write(StreamId id, base::ByteView data, node::Last last) {
@@ -60,8 +65,8 @@ void Streams::stop(StreamId id, std::uint64_t code) {
     table_.endpoint_.stop_sending(id.connection, id.stream, code);
 }
 
-std::size_t Streams::unacknowledged(StreamId id) const {
-    return table_.endpoint_.unacknowledged(id.connection, id.stream);
+quic::SendState Streams::send_state(StreamId id) const {
+    return table_.endpoint_.send_state(id.connection, id.stream);
 }
 
 void Streams::let_idle(StreamId id) {
@@ -132,14 +137,16 @@ bool StreamTable::adopt(const quic::StreamData& event, base::TimePoint now) {
     const StreamId id{event.connection, event.stream};
     if (service == services_.end()) sessions_.count_unknown_stream();
     streams_[id] = {service == services_.end() ? nullptr : *service};
-    if (service == services_.end() || !(*service)->on_incoming(id, *sender, tag)) {
-        streams_[id].owner = nullptr;
-        endpoint_.reset_stream(id.connection, id.stream, kCloseRefused);
-        endpoint_.stop_sending(id.connection, id.stream, kCloseRefused);
-        let_idle(id);
-    }
+    if (service == services_.end() || !(*service)->on_incoming(id, *sender, tag)) discard(id, kCloseRefused);
     on_data(event);
     return true;
+}
+
+void StreamTable::discard(StreamId id, std::uint64_t code) {
+    streams_.at(id).owner = nullptr;
+    endpoint_.reset_stream(id.connection, id.stream, code);
+    endpoint_.stop_sending(id.connection, id.stream, code);
+    let_idle(id);
 }
 
 void StreamTable::on_data(const quic::StreamData& event) {
@@ -194,6 +201,20 @@ void StreamTable::on_session_ended(quic::ConnectionRef connection, base::TimePoi
     for (auto it = streams_.lower_bound(first); it != streams_.end() && it->first.connection == connection;
          it = streams_.lower_bound(first))
         close(it->first);
+}
+
+// What was written to the other streams must not arrive a minute later.
+void StreamTable::on_session_parked(quic::ConnectionRef connection, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    for (StreamService* service : services_)
+        service->on_session_parked(connection);
+    for (auto it = streams_.lower_bound({connection, {}}); it != streams_.end() && it->first.connection == connection;
+         ++it) {
+        StreamService* const owner = it->second.owner;
+        if (owner == nullptr || it->second.is_isolated) continue;
+        discard(it->first, kCloseIdle);
+        owner->on_closed(it->first);
+    }
 }
 
 bool StreamTable::write_more(base::TimePoint now) {

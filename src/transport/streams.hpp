@@ -7,7 +7,7 @@
 // The first byte that the opener writes is a tag, which tells the other side which service the stream is for. Tags
 // below kFirstServiceTag belong to the frames of src/wire. A stream with a higher tag that no service takes is reset.
 // The peer is authenticated, and admitted if the mesh is closed. A session has at most 100 streams of each side at a
-// time, for all services together. No stream has a timeout.
+// time, for all services together, besides those that are isolated. No stream has a timeout.
 //
 // SessionUp, SessionDown and Sender are in session_types.hpp, the events of streams in quic/quic_types.hpp.
 
@@ -29,6 +29,8 @@
 namespace grapevine::transport {
 
 inline constexpr std::uint8_t kFirstServiceTag = 0x60;
+// Of these 100, whoever opens many streams leaves so many to the kernel and to other services.
+inline constexpr std::uint64_t kStreamsReserved = 32;
 
 // Never used twice. Calls with the id of a stream that is closed do nothing, or fail, except for consume().
 struct StreamId {
@@ -50,6 +52,9 @@ public:
     virtual void on_streams_available(quic::ConnectionRef /*connection*/) {}
     // Any session has ended, whoever dialled it. on_closed() follows for each of its streams.
     virtual void on_session_ended(quic::ConnectionRef /*connection*/) {}
+    // A session that we dialled has fallen silent. on_closed() follows for each of its streams that is not isolated, and then
+    // on_session_down(). The same connection may come up again.
+    virtual void on_session_parked(quic::ConnectionRef /*connection*/) {}
 
     // A peer has opened a stream. on_data() follows, and begins with the tag. False refuses the stream.
     [[nodiscard]] virtual bool on_incoming(StreamId /*stream*/, const Sender& /*from*/, std::uint8_t /*tag*/) {
@@ -91,8 +96,10 @@ public:
     // Closes a session whose peer has broken this rule.
     void disconnect(quic::ConnectionRef connection, std::string_view rule);
 
-    // Errors: the session is gone, or the peer allows no more streams at present.
-    base::Result<StreamId> open(quic::ConnectionRef connection);
+    // Errors: the session is gone, or the peer allows no more than `reserve` further streams at present.
+    base::Result<StreamId> open(quic::ConnectionRef connection, std::uint64_t reserve = 0);
+    // For a long-lived stream, at both ends: see quic::Endpoint::isolate(). The service limits the number of these.
+    void isolate(StreamId id);
     // Copies as much as the stream's send buffer takes (quic::Limits::send_buffer_bytes), and returns how much that
     // was. If it was less than all, `last` is ignored, and on_writable() follows.
     base::Result<std::size_t> write(StreamId id, base::ByteView data, node::Last last = node::Last::no);
@@ -101,7 +108,7 @@ public:
     // Aborts what we send; or asks the peer to abort what it sends.
     void reset(StreamId id, std::uint64_t code);
     void stop(StreamId id, std::uint64_t code);
-    [[nodiscard]] std::size_t unacknowledged(StreamId id) const;
+    [[nodiscard]] quic::SendState send_state(StreamId id) const;
     // An open stream keeps its session from being closed as idle. From now on, this one does not.
     void let_idle(StreamId id);
 
@@ -123,6 +130,7 @@ public:
     void on_session_up(const SessionUp& session, base::TimePoint now);
     void on_session_down(const SessionDown& session, base::TimePoint now);
     void on_session_ended(quic::ConnectionRef connection, base::TimePoint now);
+    void on_session_parked(quic::ConnectionRef connection, base::TimePoint now);
     // False: no service had anything to write.
     bool write_more(base::TimePoint now);
     void count_held(HeldBytes& out) const;
@@ -133,6 +141,7 @@ private:
     struct Entry {
         StreamService* owner = nullptr;  // Null: the stream was refused, and its data is discarded.
         bool holds_session = true;
+        bool is_isolated = false;
     };
     struct Dialled {
         std::set<std::size_t> holders, told;  // Indices of services.
@@ -144,6 +153,7 @@ private:
     void on_data(const quic::StreamData& event);
     void tell_up(const base::EndpointId& peer);
     void let_idle(StreamId id);
+    void discard(StreamId id, std::uint64_t code);
     void close(StreamId id);
 
     node::Kernel& kernel_;

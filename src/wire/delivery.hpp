@@ -5,7 +5,7 @@
 // The framing is that of mesh.hpp: tag u8, length (postcard varint), payload (postcard). Bytes after the known fields
 // are ignored. There are three kinds of bidirectional streams:
 // - One that begins with Deliver is the session's delivery stream. Deliver goes one way, and Outcome and Window the
-//   other.
+//   other. A sender that has no Deliver yet begins it with an empty Window, to be told its own.
 // - OpenStream is answered with an Outcome. If that is `acknowledged`, raw bytes follow in both directions.
 // - DeliverLarge is followed by its raw payload and FIN. The Outcome comes back on the same stream, possibly before the
 //   payload is complete.

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "wire/names.hpp"
+
 namespace grapevine::services {
 
 namespace {
@@ -38,12 +40,9 @@ bool ByteStreams::is_open(const ByteStreamRef& stream) const {
     return key != by_ref_.end() && carriers_.at(key->second).state == State::open;
 }
 
-std::size_t ByteStreams::unacknowledged_answers(quic::ConnectionRef connection) const {
-    std::size_t bytes = 0;
-    for (auto it = carriers_.lower_bound({connection, {}}); it != carriers_.end() && it->first.connection == connection;
-         ++it)
-        if (it->second.side == StreamSide::theirs) bytes += transport_.unacknowledged({connection, it->first.stream});
-    return bytes;
+void ByteStreams::count_held(transport::HeldBytes& out) const {
+    for (const auto& [due, key] : due_)
+        out[key.connection] += carriers_.at(key).reader.allocated_bytes();
 }
 
 wire::Outcome ByteStreams::busy(delivery::MessageSequence message) {
@@ -52,30 +51,47 @@ wire::Outcome ByteStreams::busy(delivery::MessageSequence message) {
 
 void ByteStreams::open(const base::EndpointId& peer, std::optional<quic::ConnectionRef> session,
                        const wire::OpenStream& frame, DeliveryEffects& out) {
-    if (!session) return;
+    if (!session || (!lines_.contains(*session) && try_open(peer, *session, frame, out))) return;
+    ++counters_.no_credit;
+    Line& line = lines_[*session];
+    line.peer = peer;
+    line.waiting[frame.sequence] = frame;
+}
+
+void ByteStreams::open_waiting(quic::ConnectionRef session, DeliveryEffects& out) {
+    const auto line = lines_.find(session);
+    if (line == lines_.end()) return;
+    auto& [peer, waiting] = line->second;
+    while (!waiting.empty() && try_open(peer, session, waiting.begin()->second, out))
+        waiting.erase(waiting.begin());
+    if (waiting.empty()) lines_.erase(line);
+}
+
+bool ByteStreams::try_open(const base::EndpointId& peer, quic::ConnectionRef session, const wire::OpenStream& frame,
+                           DeliveryEffects& out) {
     if (live_ >= kByteStreamsMax) {
         ++counters_.busy_all;
         out.emplace_back(DeliveryCame{peer, busy(frame.sequence)});
-        return;
+        return true;
     }
-    const auto stream = transport_.open(*session);
-    if (!stream) {
-        ++counters_.no_credit;
-        out.emplace_back(DeliveryCame{peer, busy(frame.sequence)});
-        return;
-    }
-    const Key key{*session, stream->stream};
+    const auto stream = transport_.open(session, transport::kStreamsReserved);
+    if (!stream) return false;
+    const Key key = *stream;
     Carrier& carrier = add(key, peer);
     carrier.state = State::asked;
     carrier.sequence = frame.sequence;
+    carrier.is_of_application = !wire::is_reserved_name(frame.name);
     carrier.ref = ref_of(frame.sequence);
     by_ref_[*carrier.ref] = key;
     ++live_;
     // A fresh stream has room for a frame of this size.
     (void)transport_.write(*stream, wire::encode(frame));
+    return true;
 }
 
 void ByteStreams::on_finished(delivery::MessageSequence message, delivery::Ending ending, DeliveryEffects& out) {
+    for (auto& [session, line] : lines_)
+        if (line.waiting.erase(message) > 0) out.push_back(outcome_of_ended(line.peer, message));
     const auto it = find(ref_of(message));
     if (it == carriers_.end()) return;
     if (ending != delivery::Ending::acknowledged) {
@@ -84,6 +100,7 @@ void ByteStreams::on_finished(delivery::MessageSequence message, delivery::Endin
     }
     Carrier& carrier = it->second;
     ++counters_.opened;
+    if (carrier.is_of_application) transport_.isolate(it->first);
     carrier.state = State::open;
     base::Bytes rest = carrier.reader.take_rest();
     transport_.consume(it->first, carrier.unconsumed - rest.size());
@@ -175,6 +192,11 @@ base::Result<std::size_t> ByteStreams::write(const ByteStreamRef& stream, base::
     return taken;
 }
 
+quic::SendState ByteStreams::send_state(const ByteStreamRef& stream) {
+    const auto it = find(stream);
+    return it == carriers_.end() ? quic::SendState{} : transport_.send_state(it->first);
+}
+
 void ByteStreams::consume(const ByteStreamRef& stream, std::size_t bytes) {
     const auto it = find(stream);
     if (it == carriers_.end()) return;
@@ -264,6 +286,9 @@ void ByteStreams::read_query(Carriers::iterator it, base::TimePoint now, Deliver
     }
     carrier.state = State::asked;
     carrier.sequence = open->sequence;
+    carrier.reader = {};
+    carrier.is_of_application = !wire::is_reserved_name(open->name);
+    if (carrier.is_of_application) transport_.isolate(it->first);
     asked_[{carrier.peer, open->sequence}] = it->first;
     ++of_peer_[carrier.peer];
     ++live_;
@@ -309,8 +334,12 @@ void ByteStreams::on_reset(const quic::StreamReset& event, DeliveryEffects& out)
     const auto it = carriers_.find({event.connection, event.stream});
     if (it == carriers_.end() || it->second.state == State::over) return;
     it->second.unconsumed = 0;  // QUIC has given the credit back.
-    const bool unanswered = it->second.side == StreamSide::ours && it->second.state == State::asked;
-    if (unanswered) return violate(it, "a stream ended without an outcome", out);
+    if (it->second.side == StreamSide::ours && !std::exchange(it->second.answered, true)) {
+        // A stream that is taken and reset at once loses its outcome.
+        const wire::Outcome failed{
+            it->second.sequence, wire::OutcomeCode::handler_failed, base::to_bytes("reset by the peer"), {}, {}};
+        out.emplace_back(DeliveryCame{it->second.peer, failed});
+    }
     end(it, ending_of(event.code), code_of(event.code), out);
     transport_.reset({event.connection, event.stream}, kGivenUp);
 }
@@ -335,7 +364,18 @@ void ByteStreams::on_closed(quic::ConnectionRef connection, quic::StreamRef stre
 }
 
 void ByteStreams::on_session_end(quic::ConnectionRef connection, DeliveryEffects& out) {
+    lines_.erase(connection);
     forget_session(connection, [&](auto it) { end(it, StreamEnding::lost, 0, out); });
+}
+
+void ByteStreams::on_session_parked(quic::ConnectionRef connection, DeliveryEffects& out) {
+    lines_.erase(connection);
+    for (auto it = carriers_.lower_bound({connection, {}}); it != carriers_.end() && it->first.connection == connection;
+         ++it) {
+        if (it->second.is_of_application && it->second.state == State::open) continue;
+        it->second.answered = true;  // The outbox hears that the session is down.
+        end(it, StreamEnding::lost, 0, out);
+    }
 }
 
 void ByteStreams::on_deadline(base::TimePoint now, DeliveryEffects& out) {

@@ -9,11 +9,12 @@
 //  2. Until it is open, a stream is treated as a message by the outbox and the inbox, which decide its outcome. If it
 //     is abandoned before that, its QUIC stream ends, and the outbox is told so that it can free its window.
 //  3. Flow control is QUIC's. Received bytes are credited when the application has consumed them, and write() takes
-//     what fits into the send buffer. So a stalled stream costs one send buffer and one window.
+//     what fits into the send buffer. The application's streams are isolated (transport/streams.hpp), so they hold up
+//     nothing else, and outlive an outage. Those to reserved names are not: their services rather go elsewhere.
 //  4. The application sees exactly one end of an open stream: when both sides have finished, when either resets it,
 //     when its session ends, or when the node leaves. A session with an open stream is not idle.
-//  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are pending or open. Further ones get `busy`. So
-//     stalled streams leave a third of the connection's window to messages.
+//  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are pending or open. Further ones get `busy`.
+//     A stream for which the peer has given no credit yet waits here, until the deadline of its message.
 //  6. A stream is reset if its first frame does not come within kStreamHeadMax, or if it has no outcome within the
 //     longest deadline of a message.
 
@@ -35,8 +36,8 @@
 
 namespace grapevine::services {
 
-inline constexpr std::size_t kByteStreamsOfPeer = 8;  // Of quic::Limits' 1.25 MB each; a connection has 16 MiB.
-inline constexpr std::size_t kByteStreamsMax = 256;
+inline constexpr std::size_t kByteStreamsOfPeer = 8192;  // Their first windows fill quic::Limits::stream_memory_bytes.
+inline constexpr std::size_t kByteStreamsMax = 2 * kByteStreamsOfPeer;
 inline constexpr base::Duration kStreamHeadMax = std::chrono::seconds(10);
 inline constexpr base::Duration kStreamAnswerMax = delivery::kDeadlineMax + std::chrono::seconds(5);
 
@@ -44,7 +45,7 @@ struct ByteStreamCounters : StreamFaults {
     std::uint64_t opened = 0, accepted = 0;  // By us, by peers.
     std::uint64_t finished = 0, reset = 0, lost = 0;
     std::uint64_t busy_peer = 0, busy_all = 0,
-                  no_credit = 0;  // Also where the peer allows no more QUIC streams.
+                  no_credit = 0;  // The last: had to wait for a QUIC stream.
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
@@ -60,6 +61,7 @@ struct ByteStreamCarrier : StreamCarrier {
     delivery::MessageSequence sequence;
     std::optional<ByteStreamRef> ref;
     std::size_t unconsumed = 0;
+    bool is_of_application = false;
     std::optional<std::uint64_t> stopped;  // The peer reads no more.
 };
 
@@ -72,6 +74,7 @@ public:
     // session nothing happens: the outbox hears of that.
     void open(const base::EndpointId& peer, std::optional<quic::ConnectionRef> session, const wire::OpenStream& frame,
               DeliveryEffects& out);
+    void open_waiting(quic::ConnectionRef session, DeliveryEffects& out);
     void on_finished(delivery::MessageSequence message, delivery::Ending ending, DeliveryEffects& out);
 
     // A peer's: its first byte is the tag of OpenStream, its data follows by on_stream_data.
@@ -91,6 +94,7 @@ public:
     base::Result<std::size_t> write(const ByteStreamRef& stream, base::ByteView data, node::Last last);
     void consume(const ByteStreamRef& stream, std::size_t bytes);
     void reset(const ByteStreamRef& stream, std::uint32_t code, DeliveryEffects& out);
+    [[nodiscard]] quic::SendState send_state(const ByteStreamRef& stream);
     void leave(DeliveryEffects& out);
 
     void on_stream_data(const quic::StreamData& event, base::TimePoint now, DeliveryEffects& out);
@@ -99,11 +103,12 @@ public:
     void on_stopped(const quic::StreamStopped& event, DeliveryEffects& out);
     void on_closed(quic::ConnectionRef connection, quic::StreamRef stream, DeliveryEffects& out);
     void on_session_end(quic::ConnectionRef connection, DeliveryEffects& out);
+    void on_session_parked(quic::ConnectionRef connection, DeliveryEffects& out);
 
     void on_deadline(base::TimePoint now, DeliveryEffects& out);
     [[nodiscard]] bool is_open(const ByteStreamRef& stream) const;
-    // What was written to the streams that the peer opened, and is not acknowledged.
-    [[nodiscard]] std::size_t unacknowledged_answers(quic::ConnectionRef connection) const;
+    // Only streams with a deadline can hold half a frame, so this does not walk through all.
+    void count_held(transport::HeldBytes& out) const;
     [[nodiscard]] std::size_t live() const { return live_; }
 
     [[nodiscard]] static ByteStreamRef ref_of(delivery::MessageSequence message) {
@@ -114,7 +119,14 @@ public:
 private:
     using State = ByteStreamState;
     using Carrier = ByteStreamCarrier;
+    struct Line {
+        base::EndpointId peer;
+        std::map<delivery::MessageSequence, wire::OpenStream> waiting;  // The peer's window limits them.
+    };
 
+    // False: the peer allows no more streams at present.
+    bool try_open(const base::EndpointId& peer, quic::ConnectionRef session, const wire::OpenStream& frame,
+                  DeliveryEffects& out);
     [[nodiscard]] Carriers::iterator find(const ByteStreamRef& stream);
     void read_query(Carriers::iterator it, base::TimePoint now, DeliveryEffects& out);
     void read_answer(Carriers::iterator it, DeliveryEffects& out);
@@ -125,6 +137,7 @@ private:
     // From asked or open; QUIC is told by abandon(), or by what came before.
     void end(Carriers::iterator it, StreamEnding ending, std::uint32_t code, DeliveryEffects& out);
 
+    std::map<quic::ConnectionRef, Line> lines_;
     std::map<ByteStreamRef, Key> by_ref_;
     std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // By peers.
     std::map<base::EndpointId, std::size_t> of_peer_;                              // Theirs, asked or open.

@@ -113,8 +113,6 @@ protected:
     telemetry::Ledger& ledger_;
     Carriers carriers_;
     Counters counters_;
-
-private:
     std::set<std::pair<base::TimePoint, Key>> due_;
 };
 

@@ -84,12 +84,12 @@ void Carriers::carry(Request request) {
                    [&](const delivery::ReleaseSession& e) { streams_.release(e.peer); },
                    [&](delivery::SendDeliver& e) { small_.send(std::move(e), wanted_); },
                    [&](const delivery::SendOpenStream& e) {
+                       small_.on_sent_apart(e.peer, wanted_);
                        named_.open(e.peer, session_to(e.peer), e.frame, wanted_);
-                       small_.mark_writable(e.peer);
                    },
                    [&](delivery::SendLarge& e) {
+                       small_.on_sent_apart(e.peer, wanted_);
                        large_.send(e.peer, session_to(e.peer), std::move(e.frame), wanted_);
-                       small_.mark_writable(e.peer);
                    },
                    [&](const delivery::TakePayload& e) { large_.take(e, wanted_); },
                    [&](delivery::SendOutcome& e) { say(e); },
@@ -120,7 +120,6 @@ void Carriers::carry_out(DeliveryEffects& effects) {
 }
 
 void Carriers::on_frame_came(DeliveryCame& came) {
-    if (!kernel_.is_within_rate(came.peer, admission::FrameClass::delivery)) return;
     const auto* open = std::get_if<wire::OpenStream>(&came.frame);
     if (open != nullptr && handler_ != nullptr && wire::is_reserved_name(open->name))
         return handler_->on_open(came.peer, *open);
@@ -163,13 +162,18 @@ void Carriers::on_session_ended(quic::ConnectionRef connection) {
     large_.on_session_end(connection, wanted_);
 }
 
+void Carriers::on_session_parked(quic::ConnectionRef connection) {
+    small_.on_session_end(connection, wanted_);
+    named_.on_session_parked(connection, wanted_);
+    large_.on_session_end(connection, wanted_);
+}
+
 bool Carriers::on_incoming(transport::StreamId id, const transport::Sender& from, std::uint8_t tag) {
     const delivery::Incarnation incarnation{from.incarnation};
     if (!wire::is_open_stream_tag(tag) && !wire::is_large_tag(tag)) {
         small_.adopt(from.peer, incarnation, id.connection, id.stream, wanted_);
         return true;
     }
-    if (!kernel_.is_within_rate(from.peer, admission::FrameClass::stream)) return false;
     small_.note_sender(from.peer, incarnation, id.connection, wanted_);
     if (wire::is_large_tag(tag))
         large_.adopt(from.peer, id.connection, id.stream, kernel_.now());

@@ -29,6 +29,9 @@ public:
                                     base::TimePoint now);
     void consume(const ByteStreamRef& stream, std::size_t bytes, base::TimePoint now);
     void reset(const ByteStreamRef& stream, std::uint32_t code, base::TimePoint now);
+    [[nodiscard]] quic::SendState send_state(const ByteStreamRef& stream) {
+        return local_.owns(stream) ? local_.send_state(stream) : named_.send_state(stream);
+    }
 
     [[nodiscard]] const DeliveryStreams& small() const { return small_; }
     [[nodiscard]] const ByteStreams& named() const { return named_; }
@@ -48,6 +51,8 @@ private:
     void on_session_up(const transport::SessionUp& session) override;
     void on_session_down(const transport::SessionDown& session) override;
     void on_session_ended(quic::ConnectionRef connection) override;
+    void on_session_parked(quic::ConnectionRef connection) override;
+    void on_streams_available(quic::ConnectionRef connection) override { named_.open_waiting(connection, wanted_); }
     bool on_incoming(transport::StreamId id, const transport::Sender& from, std::uint8_t tag) override;
     void on_data(const quic::StreamData& event) override;
     void on_writable(transport::StreamId id) override;

@@ -26,8 +26,15 @@ DeliveryStreams::Carrier* DeliveryStreams::current(const std::map<base::Endpoint
 }
 
 void DeliveryStreams::send(delivery::SendDeliver&& deliver, DeliveryEffects& out) {
-    const base::EndpointId& peer = deliver.peer;
-    const wire::DeliveryFrame frame = std::move(deliver.frame);
+    send(deliver.peer, std::move(deliver.frame), out);
+}
+
+void DeliveryStreams::on_sent_apart(const base::EndpointId& peer, DeliveryEffects& out) {
+    if (!ours_.contains(peer)) send(peer, wire::Window{}, out);
+    writable_.insert(peer);
+}
+
+void DeliveryStreams::send(const base::EndpointId& peer, const wire::DeliveryFrame& frame, DeliveryEffects& out) {
     Key key;
     if (Carrier* carrier = current(ours_, peer, key)) {
         write(key, *carrier, frame);
@@ -55,6 +62,9 @@ void DeliveryStreams::adopt(const base::EndpointId& peer, delivery::Incarnation 
     carrier.peer = peer;
     carrier.side = Side::theirs;
     carrier.incarnation = incarnation;
+    const auto newest = theirs_.find(peer);
+    if (newest != theirs_.end() && newest->second.connection == connection && newest->second > key)
+        return;  // Overtaken.
     theirs_[peer] = key;
     senders_[peer] = {connection, incarnation};
     out.push_back(DeliveryOpened{peer, incarnation});
@@ -139,6 +149,7 @@ void DeliveryStreams::take_frames(const Key& key, Carrier& carrier, DeliveryEffe
         if (!frame) return violate(key, frame.error().message, out);
         if (!*frame) return;
         ++counters_.frames_received;
+        if (carrier.side == Side::theirs && **frame == wire::DeliveryFrame(wire::Window{})) continue;
         if (!has_place(carrier.side, **frame)) return violate(key, "a frame of delivery where it has no place", out);
         if (carrier.side == Side::theirs) note_sender(carrier.peer, carrier.incarnation, key.connection, out);
         out.push_back(DeliveryCame{carrier.peer, std::move(**frame)});
@@ -204,7 +215,8 @@ void DeliveryStreams::on_session_end(quic::ConnectionRef connection, DeliveryEff
 void DeliveryStreams::count_held(transport::HeldBytes& out) const {
     for (const auto& [key, carrier] : streams_)
         out[key.connection] +=
-            carrier.reader.allocated_bytes() + (carrier.side == Side::theirs ? carrier.pending.capacity() : 0);
+            carrier.reader.allocated_bytes() +
+            (carrier.side == Side::theirs ? std::max(carrier.pending.size(), carrier.pending.capacity() / 2) : 0);
 }
 
 }  // namespace grapevine::services

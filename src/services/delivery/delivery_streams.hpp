@@ -3,7 +3,7 @@
 // Carries small messages and their outcomes (wire/delivery.hpp) on sessions of the mesh protocol.
 //
 // Rules
-//  1. Messages to a peer use one stream, on a session that we dialled. It begins with the first Deliver, and outcomes
+//  1. Messages to a peer use one stream, on a session that we dialled. It begins with the first message, and outcomes
 //     and window updates come back on it. The window starts at kFirstWindow.
 //  2. A peer's messages come on a stream that it opened, and only its newest one counts. An outcome for a peer without
 //     a stream is dropped; the sender asks again.
@@ -34,7 +34,8 @@
 namespace grapevine::services {
 
 inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // delivery::InboxConfig grants no less.
-inline constexpr std::size_t kAnswerBytesMax = 4U * 1024U * 1024U;
+// More than an honest sender on a slow link can have waiting.
+inline constexpr std::size_t kAnswerBytesMax = delivery::InboxConfig{}.sender_reply_bytes_max + (4U << 20U);
 
 struct DeliveryCounters {
     std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
@@ -62,8 +63,8 @@ public:
 
     void on_stream_data(const quic::StreamData& event, DeliveryEffects& out);
     void on_writable(quic::ConnectionRef connection, quic::StreamRef stream);
-    // What was sent to the peer went onto a stream of its own.
-    void mark_writable(const base::EndpointId& peer) { writable_.insert(peer); }
+    // A message to the peer goes onto a stream of its own. This one is still needed, for the window.
+    void on_sent_apart(const base::EndpointId& peer, DeliveryEffects& out);
     [[nodiscard]] bool has_writable() const { return !writable_.empty(); }
     // Peers to whom everything that was sent since the last call is on its way.
     [[nodiscard]] std::set<base::EndpointId> take_writable() { return std::exchange(writable_, {}); }
@@ -89,6 +90,7 @@ private:
     };
 
     Carrier* current(const std::map<base::EndpointId, Key>& keys, const base::EndpointId& peer, Key& key);
+    void send(const base::EndpointId& peer, const wire::DeliveryFrame& frame, DeliveryEffects& out);
     void write(const Key& key, Carrier& carrier, const wire::DeliveryFrame& frame);
     void push(const Key& key, Carrier& carrier);
     void answer(const base::EndpointId& peer, const wire::DeliveryFrame& frame, DeliveryEffects& out);

@@ -12,7 +12,7 @@ void LocalStreams::on_handle(const delivery::Handle& handle) {
     handles_.insert(handle.handle);
     const delivery::MessageSequence message = handle.message.sequence;
     forget(message);
-    if (pipes_.size() >= kByteStreamsMax) return;
+    if (pipes_.size() >= kByteStreamsOfPeer) return;
     Pipe& pipe = pipes_[message];
     pipe.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::byte_stream);
     pipe.ends[0].ref = ByteStreams::ref_of(message);
@@ -71,6 +71,11 @@ base::Result<std::size_t> LocalStreams::write(const ByteStreamRef& stream, base:
     const StreamOver over{{}, StreamEnding::finished, 0};
     if (place->own->finished && other.finished) end(*place->pipe, stream, over, over, out);
     return taken;
+}
+
+quic::SendState LocalStreams::send_state(const ByteStreamRef& stream) {
+    const auto place = find(stream);
+    return {place ? kLocalWindow - place->other->unconsumed : 0, 0};
 }
 
 void LocalStreams::consume(const ByteStreamRef& stream, std::size_t bytes, DeliveryEffects& out) {

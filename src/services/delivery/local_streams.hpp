@@ -3,7 +3,7 @@
 // Byte streams from a node to itself, which need no session. To the application they behave like those of
 // byte_streams.hpp.
 //
-// Each direction buffers at most kLocalWindow. Beyond kByteStreamsMax, a new stream is lost as soon as it is accepted.
+// Each direction buffers at most kLocalWindow. Beyond kByteStreamsOfPeer, a new stream is lost as soon as it is accepted.
 
 #include <array>
 #include <cstddef>
@@ -20,7 +20,7 @@
 
 namespace grapevine::services {
 
-inline constexpr std::size_t kLocalWindow = 256U * 1024U;
+inline constexpr std::size_t kLocalWindow = 64U * 1024U;
 
 class LocalStreams {
 public:
@@ -35,6 +35,7 @@ public:
                                     DeliveryEffects& out);
     void consume(const ByteStreamRef& stream, std::size_t bytes, DeliveryEffects& out);
     void reset(const ByteStreamRef& stream, std::uint32_t code, DeliveryEffects& out);
+    [[nodiscard]] quic::SendState send_state(const ByteStreamRef& stream);
     void leave(DeliveryEffects& out);
 
     [[nodiscard]] bool owns(const ByteStreamRef& stream) const { return ends_.contains(stream); }

@@ -33,7 +33,7 @@ void PayloadStreams::start(quic::ConnectionRef connection, Line& line, const wir
                            DeliveryEffects& out) {
     if (source_(frame.message.sequence).size() != frame.size)  // It has ended meanwhile.
         return out.push_back(outcome_of_ended(line.peer, frame.message.sequence));
-    const auto stream = transport_.open(connection);
+    const auto stream = transport_.open(connection, transport::kStreamsReserved / 2);
     if (!stream) {
         ++counters_.no_credit;
         out.emplace_back(
@@ -138,8 +138,7 @@ void PayloadStreams::read_announcement(Carriers::iterator it, base::TimePoint no
     auto& large = std::get<wire::DeliverLarge>(**frame);
     const auto asked = asked_.find({carrier.peer, large.message.sequence});
     if (asked != asked_.end()) {
-        if (asked->second.connection == it->first.connection) return violate(it, "a payload was announced twice", out);
-        const auto older = carriers_.find(asked->second);  // Of a session that is gone for its sender.
+        const auto older = carriers_.find(asked->second);  // Of a session that its sender has closed or parked.
         end(older, out);
         abandon(older->first, kGivenUp);
     }
@@ -221,7 +220,6 @@ void PayloadStreams::on_writable(quic::ConnectionRef connection, quic::StreamRef
 void PayloadStreams::on_reset(const quic::StreamReset& event, DeliveryEffects& out) {
     const auto it = carriers_.find({event.connection, event.stream});
     if (it == carriers_.end() || it->second.state == State::over) return;
-    if (it->second.ours) return violate(it, "a payload's stream ended without an outcome", out);
     end(it, out);
     transport_.reset({event.connection, event.stream}, kGivenUp);
 }

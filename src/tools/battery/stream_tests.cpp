@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "command/shared/numbers.hpp"
-#include "services/delivery/byte_streams.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/chaos/arena.hpp"
 
@@ -19,7 +18,8 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kEchoedLeast = 64U << 10U, kEchoedMost = 1U << 20U;
 
-constexpr std::size_t kFloodVisitors = 4;  // With as many streams as a node takes of one peer: 32.
+constexpr std::size_t kFloodStreams = 8;  // Of each visitor.
+constexpr std::size_t kFloodVisitors = 4;
 constexpr base::Duration kFlood = 10s;
 constexpr std::size_t kFloodBytes = 1024;        // There and back, again and again.
 constexpr base::Duration kHeldUp = 5s;           // Without an answer for so long, a stream is held up.
@@ -75,7 +75,7 @@ private:
         for (std::size_t i = 0; i < kFloodVisitors; ++i) {
             auto visitor = ground_.visit(place_);
             if (!visitor) return tl::unexpected(visitor.error());
-            for (std::size_t k = 0; k < services::kByteStreamsOfPeer; ++k) {
+            for (std::size_t k = 0; k < kFloodStreams; ++k) {
                 const auto stream = (*visitor)->open_bytes(place_.name);
                 if (!stream) return tl::unexpected(stream.error());
                 lanes_.push_back({visitor->get(), *stream});
