@@ -118,7 +118,8 @@ struct DirectoryEntry {
     std::uint32_t memory_budget_kib = 0;
     std::uint64_t messages_sent = 0;  ///< On its mesh's topic.
     std::uint64_t messages_received = 0;
-    std::string version;  ///< Of grapevine that it runs, "0.2.0".
+    std::string version;                ///< Of grapevine that it runs, "0.2.0".
+    std::vector<std::string> services;  ///< That it offers: "pg".
 };
 
 struct NodeEvent {
@@ -253,6 +254,7 @@ struct Incoming {
     std::vector<std::uint8_t> payload;
     std::chrono::nanoseconds time_left{0};
     MessageId message{};  ///< As its sender's Delivery names it.
+    Caller caller{};
 };
 /// What a handler says of a message; `done` carries the reply to a request, the others a text for the sender.
 struct Answer {
@@ -392,6 +394,10 @@ public:
                    std::function<void(const Delivery&)> done);
     /// Handles what is addressed by this very name; with the empty name, everything else. Without any handler messages
     /// are refused. A handler that throws has failed the message.
+    ///
+    /// A name such as "/pg" offers the service `pg` ([a-z0-9][a-z0-9-]{0,62}; 256 characters for all of a node's). The
+    /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other handler.
+    /// Everybody who can send to this node can call it: check Incoming::caller.
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options = {});
     /// Publishes up to 1 MiB to every node of the mesh: each that is connected now gets it once, or is told that it
     /// missed it (docs/delivery.md). This node keeps it for the others for 60 s. Errors, of which nothing else comes:
@@ -414,7 +420,7 @@ public:
     /// streams of one node, and 16,384 of all, are open at a node; further ones wait until their deadline.
     Status open_stream(std::string_view name, std::chrono::milliseconds deadline,
                        std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
-    /// Takes streams that are addressed by this very name; with the empty name, all others.
+    /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" is as for serve().
     Status serve_streams(const std::string& name, StreamHandler handler);
 
 private:

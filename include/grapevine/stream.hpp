@@ -73,11 +73,22 @@ public:
     virtual void on_end(ByteStream, const StreamEnd&);  ///< Last of all, once.
 };
 
+/// Who has sent a message or opened a stream. Its id, `from_id`, is always proven; this is only if `is_vouched`.
+struct Caller {
+    std::string name;  ///< "mesh1.app.239dc9"
+    std::string mesh;  ///< This and the type are empty if the caller's connection has ended since.
+    std::string type;
+    /// The receiver's mesh is closed, and its authority has admitted the caller as a member of this type. Otherwise,
+    /// also for a visitor from another mesh, these are only the caller's own words.
+    bool is_vouched = false;
+};
+
 /// A stream that somebody wants to open.
 struct IncomingStream {
     std::string from_id;
     std::string name;  ///< As it was addressed.
     std::chrono::nanoseconds time_left{0};
+    Caller caller{};
 };
 /// Takes a stream by returning a listener; null refuses it, and an exception fails it.
 using StreamHandler = std::function<std::unique_ptr<StreamListener>(const IncomingStream&)>;

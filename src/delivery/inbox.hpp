@@ -34,7 +34,7 @@
 // 12. Every message gets an outcome, even if its sender has given it up, because it occupies the sender's window until
 //     then.
 //
-// A message goes to the service that is registered under the exact name it was sent to, or else under the empty name.
+// A message goes to the service that wire::find_handler() gives for its name.
 // The bounds are in InboxConfig, and the counters in InboxCounters.
 
 #include <cstddef>

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "delivery/inbox.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::delivery {
 
@@ -130,8 +131,7 @@ Inbox::Sender* Inbox::make_sender(const EndpointId& peer, Incarnation incarnatio
 }
 
 Inbox::Served* Inbox::service_for(std::string_view name) {
-    auto found = services_.find(name);
-    if (found == services_.end()) found = services_.find(std::string_view());
+    const auto found = wire::find_handler(services_, name);
     return found == services_.end() ? nullptr : &found->second;
 }
 

@@ -268,6 +268,7 @@ Handled Outbox::handled_at(const Message& message, Ending ending) {
 void Outbox::finish(MessageSequence sequence, Message& message, Ending ending, base::Bytes payload, base::TimePoint now,
                     OutboxEffects& out) {
     const Handled handled = handled_at(message, ending);
+    if (ending == Ending::refused) payload = std::move(message.refusal);
     ++counters_.ended[static_cast<std::size_t>(ending)];
     detach(sequence, message);
     Name& name = *message.name;

@@ -128,6 +128,7 @@ private:
         base::TimePoint retry_at;
         std::vector<EndpointId> avoid;       // Tried without a pause since the last one.
         std::vector<EndpointId> refused_by;  // For good.
+        base::Bytes refusal;                 // The text of the last of them.
     };
     struct Name {
         std::string_view text;  // The key of names_.

@@ -236,6 +236,7 @@ void Outbox::take_outcome(MessageSequence sequence, Message& message, const Endp
             ++counters_.retries_idempotent;
             return try_again(sequence, message, id, Ending::in_doubt, now, out);
         case OutcomeCode::refused:
+            message.refusal = outcome.payload;
             ++counters_.retries_refused;
             return try_again(sequence, message, id, Ending::refused, now, out);
         case OutcomeCode::busy: break;

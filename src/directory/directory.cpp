@@ -72,6 +72,11 @@ void Directory::set_ticket(base::Bytes ticket, base::TimePoint now, Effects& out
     emit_due(now, out);
 }
 
+void Directory::set_services(std::vector<std::string> services, base::TimePoint now, Effects& out) {
+    own_digest_.set_services(std::move(services));
+    emit_due(now, out);
+}
+
 void Directory::emit_due(base::TimePoint now, Effects& out) {
     if (const auto occasion = own_digest_.due(now)) emit(*occasion, now, out);
 }
@@ -222,6 +227,7 @@ Row Directory::row_of(const base::EndpointId& id, const Entry& entry, base::Time
     row.messages_sent = digest.messages_sent;
     row.messages_received = digest.messages_received;
     row.release = digest.release;
+    row.services = digest.services;
     row.age = entry.source == Source::self ? base::Duration::zero() : now - entry.heard_at;
     row.known_by = entry.source;
     row.is_cut_off = !vouches_for(entry, now);

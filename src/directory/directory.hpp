@@ -77,6 +77,7 @@ public:
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // What this node shows to be admitted; the envelope, or empty.
     void set_ticket(base::Bytes ticket, base::TimePoint now, Effects& out);
+    void set_services(std::vector<std::string> services, base::TimePoint now, Effects& out);
     // The member is not admitted any more. Nothing happens to this node itself.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 

@@ -25,7 +25,8 @@ Refusal refusal_of(wire::SignedMessageFault fault) {
 
 // What is said for its own sake, and not only to be fresh.
 bool differs(const wire::Digest& a, const wire::Digest& b) {
-    return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors;
+    return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors ||
+           a.services != b.services;
 }
 
 bool is_same_to_survey(const wire::Digest& a, const wire::Digest& b) {

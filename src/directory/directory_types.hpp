@@ -187,6 +187,7 @@ struct Row {
     std::uint64_t messages_sent = 0;
     std::uint64_t messages_received = 0;
     wire::Release release{};
+    std::vector<std::string> services{};
     base::Duration age{};  // Since the last digest, by this node's monotonic clock; zero for this node itself.
     Source known_by = Source::gossip;
     std::vector<Accuser> suspected_by;

@@ -148,6 +148,12 @@ void OwnDigest::set_ticket(base::Bytes ticket) {
     urgent_ = true;
 }
 
+void OwnDigest::set_services(std::vector<std::string> services) {
+    if (services == digest_.services) return;
+    digest_.services = std::move(services);
+    urgent_ = true;
+}
+
 bool OwnDigest::jump_above(wire::Sequence heard) {
     if (heard.value >= kSequenceMax) return false;
     next_sequence_ = std::max(next_sequence_, heard.value + 1);

@@ -49,6 +49,7 @@ public:
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // Urgent: without the new one this node may be put out.
     void set_ticket(base::Bytes ticket);
+    void set_services(std::vector<std::string> services);
 
     void want_urgent() { urgent_ = true; }
     // The next sequence will be above `heard`. False when that is impossible.

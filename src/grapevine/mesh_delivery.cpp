@@ -6,7 +6,9 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "stack/caller.hpp"
 #include "stack/services.hpp"
+#include "wire/names.hpp"
 #include "wire/publication.hpp"
 
 namespace grapevine {
@@ -76,6 +78,11 @@ Status MeshPart::serve(const std::string& name, const delivery::Service& service
                                                               std::string(wire::kChunkSuffix) +
                                                               " are reserved for publications"});
     }
+    if (const auto [node, offered] = wire::split_service(name);
+        offered && (!node.empty() || !wire::parse_name("", *offered)))
+        return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) +
+                                                              "': a service is served as /NAME, of a-z, 0-9 and '-'"});
+    host_.touch();
     if (host_.stack().services()->delivery.serve(name, service, host_.now()) == base::Admitted::no)
         return tl::unexpected(Error{Error::Code::exhausted, "serve '" + base::printable(name) + "': too many names"});
     return {};
@@ -90,6 +97,11 @@ delivery::Answered MeshPart::answer(delivery::HandleId handle, Answer given) {
     return answered;
 }
 
+Caller MeshPart::caller_of(const base::EndpointId& peer) {
+    const stack::Caller caller = stack::caller_of(host_.stack(), peer);
+    return {caller.name(), caller.mesh, caller.type, caller.is_vouched};
+}
+
 void MeshPart::handle(delivery::Handle& message) {
     const Answerer answer = [gate = gate_, self = std::weak_ptr<MeshPart*>(self_),
                              handle = message.handle](Answer given) {
@@ -97,11 +109,11 @@ void MeshPart::handle(delivery::Handle& message) {
             if (const auto part = self.lock()) (*part)->answer(handle, std::move(given));
         });
     };
-    auto handler = handlers_.find(message.name);
-    if (handler == handlers_.end()) handler = handlers_.find(std::string_view());
+    const auto handler = wire::find_handler(handlers_, message.name);
     if (handler == handlers_.end()) return answer({Answer::Disposition::refused, {}});
     Incoming incoming;
     incoming.from_id = message.from.hex();
+    incoming.caller = caller_of(message.from);
     incoming.name = message.name;
     incoming.is_request = message.kind == delivery::MessageKind::request;
     incoming.payload = std::move(message.payload);

@@ -105,6 +105,7 @@ private:
     void handle(delivery::Handle& handle);
     Status serve(const std::string& name, const delivery::Service& service);
     delivery::Answered answer(delivery::HandleId handle, Answer given);
+    [[nodiscard]] Caller caller_of(const base::EndpointId& peer);
     // What a message's sender is told of an exception.
     static Answer failure_of(const std::string& thrown);
     void open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListener> listener);

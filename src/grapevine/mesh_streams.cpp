@@ -12,6 +12,7 @@
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
 #include "stack/services.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine {
 
@@ -139,12 +140,11 @@ Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
 }
 
 void MeshPart::take_stream(const delivery::Handle& asked) {
-    auto handler = stream_handlers_.find(asked.name);
-    if (handler == stream_handlers_.end()) handler = stream_handlers_.find(std::string_view());
+    const auto handler = wire::find_handler(stream_handlers_, asked.name);
     std::unique_ptr<StreamListener> listener;
     const StreamHandler chosen = handler == stream_handlers_.end() ? nullptr : handler->second;
     const auto thrown = run_user_code(host_.runtime(), "a handler of streams", [&] {
-        listener = chosen ? chosen({asked.from.hex(), asked.name, asked.time_left}) : nullptr;
+        listener = chosen ? chosen({asked.from.hex(), asked.name, asked.time_left, caller_of(asked.from)}) : nullptr;
     });
     if (thrown || !listener) {
         answer(asked.handle, thrown ? failure_of(*thrown) : Answer{Answer::Disposition::refused});

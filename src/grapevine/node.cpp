@@ -43,6 +43,7 @@ DirectoryEntry to_entry(const stack::DirectoryRow& row) {
     entry.messages_sent = row.messages_sent;
     entry.messages_received = row.messages_received;
     entry.version = row.release.text();
+    entry.services = row.services;
     return entry;
 }
 

@@ -52,6 +52,8 @@ public:
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
     // To all members, by gossip. The first byte is the kind (Service::takes_gossip).
     virtual void broadcast_to_mesh(base::Bytes content) = 0;
+    // The names of the application's services, for this node's digest. They pass wire::check_services().
+    virtual void offer(std::vector<std::string> services) = 0;
 
 protected:
     ~Kernel() = default;

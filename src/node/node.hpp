@@ -170,6 +170,9 @@ public:
         book_.learn(addr.id, addr.addrs, source, now_);
     }
     [[nodiscard]] const std::vector<base::EndpointId>& mesh_neighbors() const override;
+    void offer(std::vector<std::string> services) override {
+        mesh_->directory.set_services(std::move(services), now_, work_.directory);
+    }
     void broadcast_to_mesh(base::Bytes content) override { broadcast_on(mesh_->topic, std::move(content)); }
 
     // Addresses. Where to dial a peer, best first; and the same with where each is known from.

@@ -22,6 +22,7 @@ DirectoryRow to_row(directory::Row& row) {
     out.messages_sent = row.messages_sent;
     out.messages_received = row.messages_received;
     out.release = row.release;
+    out.services = std::move(row.services);
     out.age = row.age;
     out.is_cut_off = row.is_cut_off;
     out.known_via = text_of(row.known_by);

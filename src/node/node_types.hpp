@@ -245,6 +245,7 @@ struct DirectoryRow {
     std::string known_via;  // "self", "gossip", "sync"; "watch" of another mesh.
     std::vector<base::EndpointId> suspected_by;
     bool is_cut_off = false;  // No chain of neighbours leads to it: it may be dead.
+    std::vector<std::string> services{};
 };
 
 // How a member is known, as users read it: "self", "gossip" or "sync".

@@ -8,6 +8,7 @@
 #include "quic/flight_limit.hpp"
 #include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::stack {
 
@@ -36,6 +37,10 @@ std::string words_for(delivery::Ending ending) {
 
 // What keeps this node from the receiver, or from one of those that the name may mean; else how the message ended.
 std::string likely_cause(const Stack& stack, const services::FailingName& failing, base::TimePoint now) {
+    if (wire::split_service(failing.name).service) {
+        if (failing.ending == delivery::Ending::no_such_node) return "nobody who is known offers the service";
+        if (!failing.text.empty()) return base::printable(failing.text, wire::kOutcomeTextMax);
+    }
     Why why = stack.why(failing.name, now);
     if (!why.fits.empty()) why = stack.why(why.fits.front().hex(), now);
     const std::string obstacle = is_relayed(why.obstacle.kind) ? "" : text_of(why.obstacle);

@@ -7,6 +7,7 @@
 #include "base/encoding.hpp"
 #include "paths/relay_addrs.hpp"
 #include "stack/stack_impl.hpp"
+#include "wire/names.hpp"
 
 namespace grapevine::stack {
 
@@ -277,7 +278,7 @@ std::vector<NeighborRow> Stack::Impl::neighbors(base::TimePoint now) const {
 
 Why Stack::Impl::why(std::string_view name, base::TimePoint now) const {
     Why why;
-    why.asked = std::string(name);
+    why.asked = wire::split_service(name).node;
     why.name = why.asked;
     identify(why, now);
     if (why.id)

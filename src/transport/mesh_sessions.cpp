@@ -83,7 +83,7 @@ std::optional<Sender> MeshSessions::hand_over(const quic::StreamData& event) {
     if (!exchange->second.reader.at_boundary()) return std::nullopt;
     session.exchanges.erase(exchange);
     ++session.users;
-    return Sender{session.peer, session.incarnation, session.standing};
+    return Sender{session.peer, session.incarnation, session.standing, session.mesh, session.type};
 }
 
 void MeshSessions::retain(quic::ConnectionRef connection) {
@@ -162,6 +162,8 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     session.standing = standing;
     ++(standing == PeerRole::member ? counters_.members_greeted : counters_.visitors_greeted);
     session.incarnation = hello.incarnation;
+    session.mesh = hello.mesh;
+    session.type = hello.type;
     session.greeted = true;
     if (session.origin == quic::Origin::incoming) {
         endpoint_.prove(connection, quic::Proof::protocol);

@@ -135,6 +135,7 @@ private:
         bool greeted = false;  // Both hellos were said.
         PeerRole standing = PeerRole::visitor;
         std::uint64_t incarnation = 0;
+        std::string mesh, type;
         bool wanted = false;   // By us, for deliveries.
         bool told_up = false;  // By SessionUp.
         bool refused = false;  // By the peer, or the peer by us.

@@ -89,6 +89,7 @@ struct Sender {
     base::EndpointId peer;
     std::uint64_t incarnation = 0;  // Random, and another one after each start of the peer.
     PeerRole standing = PeerRole::visitor;
+    std::string mesh{}, type{};  // As its hello says.
 };
 // Any session, whoever dialled it.
 struct SessionEnded {

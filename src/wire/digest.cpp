@@ -77,7 +77,14 @@ void write(Writer& out, const Digest& digest) {
     write_ticket(fields, digest.ticket);
     write_release(fields, digest.release);
     write_upkeep(fields, digest.upkeep);
-    if (digest.is_observed) fields.present();
+    if (digest.is_observed)
+        fields.present();
+    else
+        fields.absent();
+    if (digest.services.empty()) return;
+    fields.present().varint(digest.services.size());
+    for (const std::string& service : digest.services)
+        out.text(service);
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -149,6 +156,10 @@ Digest read_digest(Reader& in, Check& check) {
     digest.release = read_release(in);
     digest.upkeep = read_upkeep(in);
     digest.is_observed = in.has_trailing("observed");
+    digest.services.resize(in.has_trailing("services") ? in.count("services", kDigestServiceBytesMax / 2) : 0);
+    for (std::string& service : digest.services)
+        service = read_name(in, "service", check);
+    if (!check_services(digest.services)) in.fail("services", "are too many");
     return digest;
 }
 
@@ -201,6 +212,17 @@ void normalize(Accusation& accusation) {
 base::Result<std::string> parse_name(std::string_view what, std::string_view text) {
     if (is_name(text)) return std::string(text);
     return base::invalid(std::string(what) + " '" + base::printable(text) + "': must match [a-z0-9][a-z0-9-]{0,62}");
+}
+
+base::Status check_services(const std::vector<std::string>& services) {
+    std::size_t bytes = 0;
+    for (const std::string& service : services) {
+        if (const auto name = parse_name("service", service); !name) return tl::unexpected(name.error());
+        bytes += service.size() + 1;
+    }
+    if (bytes <= kDigestServiceBytesMax) return {};
+    return base::invalid("services: their names, with one separator each, may have " +
+                         std::to_string(kDigestServiceBytesMax) + " characters in all");
 }
 
 SignedMessage sign(const base::SecretKey& key, Claim claim) {

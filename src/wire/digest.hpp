@@ -9,7 +9,7 @@
 //
 // The body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 ·
 // list of addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU
-// budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes).
+// budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes) · list of services.
 //
 // The body of an accusation (kind 2): version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 ·
 // context.
@@ -45,11 +45,14 @@ inline constexpr std::uint8_t kAccusationKind = 2;
 inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes and node types.
 inline constexpr std::size_t kDigestAddrsMax = 8;
 inline constexpr std::size_t kDigestNeighborsMax = 16;
+inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Of all names, with one more for each.
 inline constexpr std::size_t kSignedMessageMax =
     2048;  // Bytes of one envelope. Target for a digest: 512 with seven neighbours.
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
 base::Result<std::string> parse_name(std::string_view what, std::string_view text);
+// Each is such a name, and together they fit a digest.
+base::Status check_services(const std::vector<std::string>& services);
 
 // Grows by one with every signed message of a node about itself; the larger wins, whatever any clock says.
 struct Sequence {
@@ -92,6 +95,7 @@ struct Digest {
     Release release{};     // That the author runs.
     Upkeep upkeep = Upkeep::refresh;
     bool is_observed = false;  // Somebody follows the mesh through this node, and wants to see its members' loads.
+    std::vector<std::string> services{};  // That the author offers; see check_services().
     friend bool operator==(const Digest&, const Digest&) = default;
 };
 

@@ -231,6 +231,19 @@ TEST(Digest, IsCompact) {
     EXPECT_LE(sign(key_of(1), digest).envelope.size(), 512U) << "in a trace, too";
 }
 
+TEST(Digest, EndsWithItsServices) {
+    Digest digest = typical();
+    digest.services = {"pg", "ssh"};
+    const base::Bytes bytes = sign(key_of(1), digest).envelope;
+    EXPECT_EQ(base::Bytes(bytes.end() - 64 - 10, bytes.end() - 64),
+              (base::Bytes{0, 1, 2, 2, 'p', 'g', 3, 's', 's', 'h'}));
+    EXPECT_EQ(std::get<Digest>(open_signed_message(bytes)->claim).services, digest.services);
+    digest.services = {"p/g"};
+    EXPECT_FALSE(open_signed_message(sign(key_of(1), digest).envelope));
+    digest.services.assign(5, std::string(kNameMax, 's'));
+    EXPECT_FALSE(open_signed_message(sign(key_of(1), digest).envelope));
+}
+
 TEST(Digest, TheLargestFitsAGossipMessage) {
     base::Rng rng(1);
     Digest digest = typical();
@@ -245,6 +258,7 @@ TEST(Digest, TheLargestFitsAGossipMessage) {
     digest.context = testing::sampled_context();
     digest.ticket = base::Bytes(kAdmissionTicketMax, 7);
     digest.release = Release{{~0U, ~0U, ~0U}};
+    digest.services.assign(kDigestServiceBytesMax / 2, "s");
     const SignedMessage signed_message = sign(key_of(1), digest);
     EXPECT_LE(signed_message.envelope.size(), kSignedMessageMax);
     EXPECT_TRUE(open_signed_message(signed_message.envelope));

@@ -29,6 +29,12 @@ std::optional<NameParts> split_name(std::string_view name) {
     return is_digits(parts.digits) ? std::optional(parts) : std::nullopt;
 }
 
+ServiceName split_service(std::string_view name) {
+    const std::size_t slash = name.find('/');
+    if (slash == std::string_view::npos) return {name, std::nullopt};
+    return {name.substr(0, slash), name.substr(slash + 1)};
+}
+
 bool begins_with(const base::EndpointId& id, std::string_view digits) {
     return id.hex().starts_with(digits);
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 // Parses the names of members: <mesh>.<type>.<first hex digits of the id>, or <mesh>.<type> for any member of a type.
-// All layers use this parser.
+// A name or an id may be followed by /<service>. All layers use this parser.
 
 #include <cstddef>
 #include <optional>
@@ -21,6 +21,23 @@ struct NameParts {
 };
 // Nothing unless mesh and type follow the rule for names and the digits are 6 to 64 lower-case hex digits or absent.
 std::optional<NameParts> split_name(std::string_view name);
+
+// The parts of "mesh.type/service". Without a slash, all of it is `node`. Nothing is checked.
+struct ServiceName {
+    std::string_view node;
+    std::optional<std::string_view> service;
+};
+ServiceName split_service(std::string_view name);
+
+// The entry of `handlers` that takes what was sent to this name: that of "/service" if it names one, or else that of the
+// name itself, or else that of the empty name.
+template <typename Map>
+auto find_handler(Map& handlers, std::string_view name) {
+    if (const std::size_t slash = name.find('/'); slash != std::string_view::npos)
+        return handlers.find(name.substr(slash));
+    const auto exact = handlers.find(name);
+    return exact != handlers.end() ? exact : handlers.find(std::string_view());
+}
 
 // True when the id's hex form begins with `digits`.
 bool begins_with(const base::EndpointId& id, std::string_view digits);

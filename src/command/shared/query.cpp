@@ -144,12 +144,14 @@ base::Result<Respondent> connect_any(const cli::Parsed& parsed) {
 }
 
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target) {
-    const std::string& about = parsed.positionals.front();
-    if (const auto named = check_target(about, target); !named) return tl::unexpected(named.error());
+    const std::string& name = parsed.positionals.front();
+    const std::string about(wire::split_service(name).node);
+    if (const auto named = check_target(name, target); !named) return tl::unexpected(named.error());
     return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node, about});
 }
 
 base::Status check_target(std::string_view name, Target target) {
+    if (target == Target::nodes) name = wire::split_service(name).node;
     const auto parts = wire::split_name(name);
     const bool is_node = base::EndpointId::parse(name) || (parts && !parts->digits.empty());
     const bool is_word =

@@ -25,7 +25,8 @@ struct Calls {
 
 // "mesh.type" of the name that a message was sent to. An id that has exported nothing stays as it is.
 std::string service_of(const std::string& name, const std::map<std::string, std::string>& by_id) {
-    if (const auto parts = wire::split_name(name)) return std::string(parts->mesh) + '.' + std::string(parts->type);
+    if (const auto parts = wire::split_name(wire::split_service(name).node))
+        return std::string(parts->mesh) + '.' + std::string(parts->type);
     const auto known = by_id.find(name);
     return known == by_id.end() ? name : known->second;
 }

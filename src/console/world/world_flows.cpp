@@ -28,7 +28,7 @@ base::Duration age_of(const MessageSample& message, const Moment& at) {
 // counts for the one with the fewest failures, so that all of them are shown as failing.
 std::optional<base::EndpointId> World::receiver_of(const Id& from, const MessageSample& message) const {
     if (const auto id = Id::parse(message.to.empty() ? message.name : message.to)) return *id;
-    const auto name = wire::split_name(message.name);
+    const auto name = wire::split_name(wire::split_service(message.name).node);
     if (!name || meshes_.find(std::string(name->mesh)) == nullptr) return std::nullopt;
     const auto fits = [&](const Id& id, const NodeRow& row) {
         return row.digest.mesh == name->mesh && row.digest.type == name->type &&

@@ -40,6 +40,7 @@ json::object row_object(const stack::DirectoryRow& row) {
             {"started_unix_ms", row.started_unix_ms},
             {"messages_sent", row.messages_sent},
             {"messages_received", row.messages_received},
+            {"services", json::array(row.services.begin(), row.services.end())},
             {"version", row.release.text()},
             {"age_ms", json_ms(row.age)},
             {"known_via", row.known_via},

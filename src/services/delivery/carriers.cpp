@@ -157,6 +157,7 @@ void Carriers::on_session_down(const transport::SessionDown& session) {
 }
 
 void Carriers::on_session_ended(quic::ConnectionRef connection) {
+    senders_.erase(connection);
     small_.on_session_end(connection, wanted_);
     named_.on_session_end(connection, wanted_);
     large_.on_session_end(connection, wanted_);
@@ -169,6 +170,7 @@ void Carriers::on_session_parked(quic::ConnectionRef connection) {
 }
 
 bool Carriers::on_incoming(transport::StreamId id, const transport::Sender& from, std::uint8_t tag) {
+    senders_.try_emplace(id.connection, from);
     const delivery::Incarnation incarnation{from.incarnation};
     if (!wire::is_open_stream_tag(tag) && !wire::is_large_tag(tag)) {
         small_.adopt(from.peer, incarnation, id.connection, id.stream, wanted_);
@@ -180,6 +182,12 @@ bool Carriers::on_incoming(transport::StreamId id, const transport::Sender& from
     else
         named_.adopt(from.peer, id.connection, id.stream, kernel_.now());
     return true;
+}
+
+const transport::Sender* Carriers::sender(const base::EndpointId& peer) const {
+    const auto connection = small_.session_from(peer);
+    const auto found = connection ? senders_.find(*connection) : senders_.end();
+    return found == senders_.end() ? nullptr : &found->second;
 }
 
 void Carriers::on_data(const quic::StreamData& event) {

@@ -5,6 +5,7 @@
 // network (local_streams.hpp).
 
 #include <functional>
+#include <map>
 #include <set>
 
 #include "services/delivery/byte_streams.hpp"
@@ -32,6 +33,9 @@ public:
     [[nodiscard]] quic::SendState send_state(const ByteStreamRef& stream) {
         return local_.owns(stream) ? local_.send_state(stream) : named_.send_state(stream);
     }
+
+    // Who has sent a message or opened a stream. Null: its session has ended since.
+    [[nodiscard]] const transport::Sender* sender(const base::EndpointId& peer) const;
 
     [[nodiscard]] const DeliveryStreams& small() const { return small_; }
     [[nodiscard]] const ByteStreams& named() const { return named_; }
@@ -93,6 +97,7 @@ private:
     ByteStreams named_;
     LocalStreams local_;
     PayloadStreams large_;
+    std::map<quic::ConnectionRef, transport::Sender> senders_;
     std::set<ByteStreamRef> of_services_;  // Open ones.
     node::Outputs<DeliveryEffects> wanted_;
 };

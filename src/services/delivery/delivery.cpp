@@ -1,5 +1,6 @@
 #include "services/delivery/delivery.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/overloaded.hpp"
@@ -25,14 +26,18 @@ delivery::ResolveFailure failure_of(fabric::LookupStatus verdict) {
     return delivery::ResolveFailure::unreachable;
 }
 
-delivery::Resolution resolution_of(const fabric::Outcome& outcome) {
+// The answer may be cached, and older than the offer. So if nobody in it offers the service, all are asked.
+delivery::Resolution resolution_of(const fabric::Outcome& outcome, std::optional<std::string_view> service) {
     if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
         return tl::unexpected<delivery::ResolveFailure>(failure_of(outcome.verdict));
     std::vector<delivery::Candidate> candidates;
     candidates.reserve(outcome.candidates.size());
+    const auto is_fit = [&](const fabric::Candidate& found) { return offers(found.digest, service); };
+    const bool is_offered = std::ranges::any_of(outcome.candidates, is_fit);
     for (const auto& found : outcome.candidates)
-        candidates.push_back(
-            {found.id, is_over_budget(found.digest.load) ? delivery::Fitness::over_budget : delivery::Fitness::good});
+        if (!is_offered || is_fit(found))
+            candidates.push_back({found.id, is_over_budget(found.digest.load) ? delivery::Fitness::over_budget
+                                                                              : delivery::Fitness::good});
     return candidates;
 }
 
@@ -122,13 +127,16 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
 
 void Delivery::resolve(const delivery::Resolve& asked) {
     const auto resolved = [this, asked](delivery::Resolution found) {
-        mesh_.outbox().on_resolved(asked.query, mesh_.pinned(asked.name, std::move(found)), kernel_.now(),
-                                   outbox_wants_);
+        mesh_.outbox().on_resolved(asked.query,
+                                   mesh_.pinned(std::string(wire::split_service(asked.name).node), std::move(found)),
+                                   kernel_.now(), outbox_wants_);
     };
-    const auto parts = wire::split_name(asked.name);
+    const std::string_view node = wire::split_service(asked.name).node;
+    const auto parts = wire::split_name(node);
     if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(asked.name));
-    lookups_.find(asked.name, Lookups::Traced::yes,
-                  [resolved](const fabric::Outcome& outcome) { resolved(resolution_of(outcome)); });
+    lookups_.find(node, Lookups::Traced::yes, [resolved, name = asked.name](const fabric::Outcome& outcome) {
+        resolved(resolution_of(outcome, wire::split_service(name).service));
+    });
 }
 
 // The end of a stream's message is reported before what then happens on the stream.
@@ -216,12 +224,18 @@ void Delivery::cancel(delivery::MessageSequence message, base::TimePoint now) {
 base::Admitted Delivery::serve(const std::string& name, const delivery::Service& service, base::TimePoint now) {
     if (wire::is_reserved_name(name)) return base::Admitted::no;
     const node::Kernel::Input input(kernel_, now);
-    return mesh_.inbox().serve(name, service, now, inbox_wants_);
+    std::vector<std::string> offered = offered_;
+    if (name.starts_with('/') && std::ranges::count(offered, name.substr(1)) == 0) offered.push_back(name.substr(1));
+    if (!wire::check_services(offered) || mesh_.inbox().serve(name, service, now, inbox_wants_) == base::Admitted::no)
+        return base::Admitted::no;
+    if (offered != offered_) kernel_.offer(offered_ = std::move(offered));
+    return base::Admitted::yes;
 }
 
 void Delivery::stop_serving(const std::string& name, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     mesh_.inbox().stop(name, now, inbox_wants_);
+    if (name.starts_with('/') && std::erase(offered_, name.substr(1)) > 0) kernel_.offer(offered_);
 }
 
 delivery::Answered Delivery::answer(delivery::HandleId handle, delivery::Answer answer, base::TimePoint now) {

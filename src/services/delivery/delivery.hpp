@@ -46,9 +46,11 @@ public:
     tl::expected<delivery::MessageId, delivery::SubmitRefusal> submit(delivery::Submission submission,
                                                                       base::TimePoint now);
     void cancel(delivery::MessageSequence message, base::TimePoint now);
-    // What comes for a served name, or for the empty one, is reported as Handle, which the application answers.
+    // What comes for a served name, or for the empty one, is reported as Handle, which the application answers. A
+    // name "/service" is also offered in the directory.
     [[nodiscard]] base::Admitted serve(const std::string& name, const delivery::Service& service, base::TimePoint now);
     void stop_serving(const std::string& name, base::TimePoint now);
+    [[nodiscard]] const std::vector<std::string>& offered() const { return offered_; }
     delivery::Answered answer(delivery::HandleId handle, delivery::Answer answer, base::TimePoint now);
 
     // The names to which messages keep failing.
@@ -109,6 +111,7 @@ private:
     Carrier* carrier_ = nullptr;
     Handler* handler_ = nullptr;
     MeshDelivery mesh_;
+    std::vector<std::string> offered_;
     FailingNames failing_;
     node::Outputs<delivery::OutboxEffects> outbox_wants_;
     node::Outputs<delivery::InboxEffects> inbox_wants_;

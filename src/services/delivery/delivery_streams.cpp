@@ -91,6 +91,11 @@ std::optional<quic::ConnectionRef> DeliveryStreams::session_to(const base::Endpo
     return session == sessions_.end() ? std::nullopt : std::optional(session->second);
 }
 
+std::optional<quic::ConnectionRef> DeliveryStreams::session_from(const base::EndpointId& peer) const {
+    const auto sender = senders_.find(peer);
+    return sender == senders_.end() ? std::nullopt : std::optional(sender->second.first);
+}
+
 void DeliveryStreams::say(const base::EndpointId& peer, wire::Outcome outcome, DeliveryEffects& out) {
     answer(peer, std::move(outcome), out);
 }

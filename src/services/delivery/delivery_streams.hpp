@@ -58,6 +58,7 @@ public:
     // The peer opened a stream by name on this session.
     void note_sender(const base::EndpointId& peer, delivery::Incarnation incarnation, quic::ConnectionRef connection,
                      DeliveryEffects& out);
+    [[nodiscard]] std::optional<quic::ConnectionRef> session_from(const base::EndpointId& peer) const;
     void say(const base::EndpointId& peer, wire::Outcome outcome, DeliveryEffects& out);
     void say(const base::EndpointId& peer, const wire::Window& window, DeliveryEffects& out);
 

@@ -19,6 +19,7 @@ void FailingNames::on_finished(const delivery::Finished& finished, base::TimePoi
     ++name.failures;
     name.last = now;
     name.ending = finished.ending;
+    name.text = base::to_text(finished.payload);
 }
 
 std::vector<FailingName> FailingNames::failing(base::TimePoint now) const {

@@ -31,6 +31,7 @@ struct FailingName {
     std::uint64_t failures = 0;  // In a row.
     base::TimePoint first{}, last{};
     delivery::Ending ending = delivery::Ending::deadline;  // Of the last one.
+    std::string text{};                                    // Its receiver's.
 };
 
 class FailingNames {

@@ -1,5 +1,7 @@
 #include "services/delivery/mesh_delivery.hpp"
 
+#include <algorithm>
+
 #include "wire/names.hpp"
 #include "wire/publication.hpp"
 #include "wire/watch.hpp"
@@ -17,6 +19,10 @@ tl::unexpected<delivery::ResolveFailure> fails(delivery::ResolveFailure failure)
 bool is_over_budget(const wire::Load& load) {
     const auto over = [](std::uint32_t used, std::uint32_t budget) { return budget > 0 && used > budget; };
     return over(load.cpu_millicores, load.cpu_budget_millicores) || over(load.memory_kib, load.memory_budget_kib);
+}
+
+bool offers(const wire::Digest& digest, std::optional<std::string_view> service) {
+    return !service || std::ranges::count(digest.services, *service) > 0;
 }
 
 MeshDelivery::MeshDelivery(const directory::Directory& directory, delivery::Incarnation incarnation, base::Rng& rng)
@@ -62,7 +68,8 @@ delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Res
 }
 
 // The candidates for a name in this node's mesh.
-delivery::Resolution MeshDelivery::candidates(std::string_view name) const {
+delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
+    const auto [name, service] = wire::split_service(whole);
     if (const auto id = wire::parse_chunk_target(name)) return std::vector<delivery::Candidate>{{*id, standing(*id)}};
     if (const auto watched = wire::parse_watch_target(name))
         return std::vector<delivery::Candidate>{{watched->gateway, delivery::Fitness::good}};
@@ -76,6 +83,11 @@ delivery::Resolution MeshDelivery::candidates(std::string_view name) const {
     std::vector<base::EndpointId> ids;
     if (parts->digits.empty()) {
         ids = directory_.of_type(parts->type);
+        if (service)
+            std::erase_if(ids, [&, wanted = service](const auto& id) {
+                const directory::Entry* entry = directory_.find(id);
+                return entry == nullptr || !offers(entry->digest(), wanted);
+            });
     } else {
         const auto found = directory_.resolve(name);
         if (std::holds_alternative<directory::AmbiguousName>(found)) return fails(delivery::ResolveFailure::ambiguous);

@@ -5,7 +5,8 @@
 //
 // Rules
 //  1. A name means one member ("mesh1.broker.239dc9", or a full id) or any member of a type ("mesh1.broker"). Members
-//     that are suspected or over their budget come last. Names in other meshes go to the lookup service.
+//     that are suspected or over their budget come last. Names in other meshes go to the lookup service. A type
+//     with a service ("mesh1.db/pg") means those members that offer it.
 //  2. A full id that is not in the directory is still dialled, if an address is known.
 //  3. A node can be its own receiver. Such a message passes the outbox and the inbox like any other, on a session that
 //     never ends.
@@ -39,6 +40,8 @@ inline constexpr std::size_t kPinnedNamesMax = 16384;  // Only the application a
 
 // By its own report.
 bool is_over_budget(const wire::Load& load);
+// True if no service is asked for.
+bool offers(const wire::Digest& digest, std::optional<std::string_view> service);
 
 class MeshDelivery {
 public:

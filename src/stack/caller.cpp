@@ -1,0 +1,25 @@
+#include "stack/caller.hpp"
+
+#include "stack/services.hpp"
+#include "stack/stack.hpp"
+#include "wire/names.hpp"
+
+namespace grapevine::stack {
+
+std::string Caller::name() const {
+    return mesh.empty() ? id.short_hex() : mesh + '.' + type + '.' + id.hex().substr(0, wire::kNameDigits);
+}
+
+Caller caller_of(Stack& stack, const base::EndpointId& peer) {
+    const bool is_closed = stack.services()->admission.authority().has_value();
+    if (peer == stack.id()) {
+        const std::string name = stack.node().own_name();
+        const wire::NameParts own = wire::split_name(name).value_or(wire::NameParts{});
+        return {peer, std::string(own.mesh), std::string(own.type), is_closed};
+    }
+    const transport::Sender* sender = stack.services()->streams.sender(peer);
+    if (sender == nullptr) return {peer};
+    return {peer, sender->mesh, sender->type, is_closed && sender->standing == node::PeerRole::member};
+}
+
+}  // namespace grapevine::stack
