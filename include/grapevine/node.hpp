@@ -19,6 +19,17 @@
 
 namespace grapevine {
 
+/// TCP and Unix connections of unchanged programs, carried through the mesh (docs/forwarding.md). An address is "PORT"
+/// (at 127.0.0.1), "HOST:PORT" or "/PATH". Each connection takes one file descriptor, and the library does not raise the
+/// limit of its process.
+struct ForwardingOptions {
+    std::vector<std::string> expose{};  ///< "pg=127.0.0.1:5432": offers the service `pg`, with this backend.
+    /// "pg=mesh1.app": who may use it, as an id, "mesh.type" or "mesh". Nobody else may.
+    std::vector<std::string> allow{};
+    std::vector<std::string> proxy_protocol{};  ///< "pg": its backend is told who calls, by PROXY protocol v2.
+    std::vector<std::string> forward{};  ///< "15432=mesh1.db/pg": listens there, and connects clients to the service.
+};
+
 struct NodeOptions {
     std::string mesh{};  ///< Mandatory. [a-z0-9][a-z0-9-]{0,62}
     std::string type{};  ///< Mandatory. The same rule.
@@ -97,6 +108,7 @@ struct NodeOptions {
     /// What all open streams may hold of unread and unacknowledged data, in MiB; at least 1. Windows shrink as it fills
     /// (docs/delivery.md).
     std::uint32_t stream_memory_mib = 512;
+    ForwardingOptions forwarding{};
 };
 
 /// One row of the directory: a node as this node knows it.
@@ -422,6 +434,9 @@ public:
                        std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
     /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" is as for serve().
     Status serve_streams(const std::string& name, StreamHandler handler);
+    /// Replaces NodeOptions::forwarding. Open connections go on if the new rules permit them. Errors leave everything as
+    /// it was: invalid (a rule), and those of an address that cannot be listened at.
+    Status set_forwarding(const ForwardingOptions& options);
 
 private:
     friend class NodeStart;

@@ -48,6 +48,12 @@ Command ping_command();
 Command send_command();
 Command request_command();  // In send.cpp.
 Command publish_command();
+Command expose_command();
+Command forward_command();
+Command services_command();
+Command connections_command();  // These four in forward.cpp.
+Command dial_command();
+int run_why_service(const cli::Parsed& parsed);  // In dial.cpp.
 Command resolve_command();
 Command cache_command();
 Command why_command();

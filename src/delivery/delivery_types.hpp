@@ -269,6 +269,8 @@ struct Answer {
 };
 enum class Answered : std::uint8_t { taken, late };
 
+inline constexpr std::string_view kNoHandler = "no handler";  // The text with which the inbox itself refuses.
+
 struct Service {
     std::size_t concurrency = 64;  // Messages that the handler works on at once.
     std::size_t queue_max = 1024;  // Those that wait for it.

@@ -58,7 +58,7 @@ void Inbox::stop(const std::string& name, base::TimePoint now, InboxEffects& out
     const auto found = services_.find(name);
     if (found == services_.end()) return settle(now, out);
     const ServiceId id = found->second.id;
-    const wire::Outcome refusal{{}, wire::OutcomeCode::refused, base::to_bytes("no handler")};
+    const wire::Outcome refusal{{}, wire::OutcomeCode::refused, base::to_bytes(kNoHandler)};
     for (auto& [number, sender] : senders_)
         counters_.no_handler += give_back(sender, id, refusal, out);
     services_by_id_.erase(id);
@@ -199,7 +199,7 @@ void Inbox::judge(Sender& sender, Arrival arrival, base::TimePoint now, InboxEff
     Served* service = service_for(frame.name);
     if (service == nullptr) {
         ++counters_.no_handler;
-        return refuse(wire::OutcomeCode::refused, "no handler");
+        return refuse(wire::OutcomeCode::refused, kNoHandler);
     }
     if (arrival.size > service->limits.payload_max) {
         ++counters_.too_large;

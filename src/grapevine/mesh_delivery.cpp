@@ -6,6 +6,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "io/forward/forwarder.hpp"
 #include "stack/caller.hpp"
 #include "stack/services.hpp"
 #include "wire/names.hpp"
@@ -82,6 +83,8 @@ Status MeshPart::serve(const std::string& name, const delivery::Service& service
         offered && (!node.empty() || !wire::parse_name("", *offered)))
         return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) +
                                                               "': a service is served as /NAME, of a-z, 0-9 and '-'"});
+    if (name.starts_with('/') && host_.forwarder().rules().exposed.contains(name.substr(1)))
+        return tl::unexpected(Error{Error::Code::busy, "serve '" + name + "': a backend is exposed by that name"});
     host_.touch();
     if (host_.stack().services()->delivery.serve(name, service, host_.now()) == base::Admitted::no)
         return tl::unexpected(Error{Error::Code::exhausted, "serve '" + base::printable(name) + "': too many names"});

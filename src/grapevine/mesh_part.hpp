@@ -82,6 +82,7 @@ public:
 
     // mesh_streams.cpp
     Status serve_streams(const std::string& name, StreamHandler handler);
+    base::Status set_forwarding(const ForwardingOptions& options);
     Result<std::size_t> write(const ByteStream& stream, std::span<const std::uint8_t> data, node::Last last);
     void pause(const ByteStream& stream);
     void resume(const ByteStream& stream);

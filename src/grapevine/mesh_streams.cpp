@@ -11,6 +11,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "io/control/node_views.hpp"
+#include "io/forward/forwarder.hpp"
 #include "stack/services.hpp"
 #include "wire/names.hpp"
 
@@ -137,6 +138,12 @@ Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
     }
     stream_handlers_[name] = std::move(handler);
     return {};
+}
+
+base::Status MeshPart::set_forwarding(const ForwardingOptions& options) {
+    auto rules = io::parse_forward_rules({options.expose, options.allow, options.proxy_protocol, options.forward});
+    if (!rules) return tl::unexpected(rules.error());
+    return host_.forwarder().configure(std::move(*rules));
 }
 
 void MeshPart::take_stream(const delivery::Handle& asked) {

@@ -188,6 +188,10 @@ Status Node::open_stream(std::string_view name, std::chrono::milliseconds deadli
                                   std::move(listener));
 }
 
+Status Node::set_forwarding(const ForwardingOptions& options) {
+    return impl().touched(mesh_of(impl()).set_forwarding(options));
+}
+
 Status Node::serve_streams(const std::string& name, StreamHandler handler) {
     return mesh_of(impl()).serve_streams(name, std::move(handler));
 }

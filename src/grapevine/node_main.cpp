@@ -191,7 +191,7 @@ int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeSt
                  const NodeReload::Load& load) {
     const auto options = settings.node_options();
     if (!options) return cli::fail_with(options.error());
-    if (options->serve_relay) io::raise_descriptor_limit();
+    io::raise_descriptor_limit();  // For the clients of a relay, and for forwarded connections.
     Loop loop;
     configure_log(loop.runtime().log(), settings);
     Service service(loop);

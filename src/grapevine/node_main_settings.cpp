@@ -10,6 +10,7 @@
 #include "grapevine/convert.hpp"
 #include "io/discovery/pkarr_finder.hpp"
 #include "io/files/admission_files.hpp"
+#include "io/forward/forward_rules.hpp"
 #include "telemetry/filter.hpp"
 #include "wire/dns.hpp"
 
@@ -42,7 +43,7 @@ base::Status check_name(const Setting& setting, const std::string& text) {
         setting, "'" + base::printable(text) + "' is no name: at most 63 of a-z, 0-9 and '-', and the first is no '-'");
 }
 
-base::Status check_path(const Setting& setting, const std::string& text) {
+base::Status check_given(const Setting& setting, const std::string& text) {
     if (text.empty()) return refuse(setting, "must not be empty");
     return {};
 }
@@ -131,7 +132,7 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "", "MESH_SEED_NODES", "seeds", check_own_seed},
     {SettingId::data_dir, "--data-dir", Arity::one, "DIR",
      "identity, lock and control socket (default: the first free one under $XDG_STATE_HOME/grapevine/MESH)", "",
-     "MESH_DATA_DIR", "data_dir", check_path},
+     "MESH_DATA_DIR", "data_dir", check_given},
     {SettingId::gossip_interval, "--gossip-interval", Arity::one, "TIME",
      "least time between own digests, as in 2s; a number alone is in ms", "2000", "MESH_GOSSIP_INTERVAL_MS",
      "gossip_interval_ms", check_time<kIntervals>},
@@ -161,10 +162,10 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "MESH_AUTHORITY", "authority", check_by<base::EndpointId::parse>},
     {SettingId::ticket, "--ticket", Arity::many, "FILE",
      "admission to a closed mesh, the own one or one to visit, from grapevine mesh admit", "", "MESH_TICKET", "ticket",
-     check_path},
+     check_given},
     {SettingId::revocations, "--revocations", Arity::one, "FILE",
      "the closed mesh's list of revocations, from grapevine mesh revoke", "", "MESH_REVOCATIONS", "revocations",
-     check_path},
+     check_given},
     {SettingId::advertise, "--advertise", Arity::many, "ADDR",
      "tell others this address, IP or IP:PORT, in place of this machine's own", "", "MESH_ADVERTISE", "advertise",
      check_by<parse_advertised>},
@@ -173,7 +174,7 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      check_by<wire::RelayUrl::parse>},
     {SettingId::relay_ca, "--relay-ca", Arity::one, "FILE",
      "trust relays that these authorities certify (PEM), in place of the system's authorities", "", "MESH_RELAY_CA",
-     "relay_ca", check_path},
+     "relay_ca", check_given},
     {SettingId::serve_relay, "--serve-relay", Arity::none, "",
      "be a relay for others, over TCP at the same port; for a node that everybody can reach", "false",
      "MESH_SERVE_RELAY", "serve_relay", check_switch},
@@ -194,6 +195,15 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "MESH_STREAM_OUTAGE_MS", "stream_outage_ms", check_time<kUpToADay>},
     {SettingId::stream_memory, "--stream-memory", Arity::one, "MIB", "what all open streams may buffer", "512",
      "MESH_STREAM_MEMORY", "stream_memory_mib", check_number<kMemoryKibMax / 1024>},
+    {SettingId::expose, "--expose", Arity::many, "SERVICE=ADDR", "offer a local server as a service: pg=127.0.0.1:5432",
+     "", "MESH_EXPOSE", "expose", check_given},
+    {SettingId::allow, "--allow", Arity::many, "SERVICE=WHO",
+     "let an id, a MESH.TYPE or a MESH use an exposed service; nobody else may", "", "MESH_ALLOW", "allow",
+     check_given},
+    {SettingId::proxy_protocol, "--proxy-protocol", Arity::many, "SERVICE",
+     "tell its server who calls, by PROXY protocol v2", "", "MESH_PROXY_PROTOCOL", "proxy_protocol", check_name},
+    {SettingId::forward, "--forward", Arity::many, "ADDR=NAME",
+     "listen here, and connect clients to a service: 15432=mesh1.db/pg", "", "MESH_FORWARD", "forward", check_given},
 }};
 
 }  // namespace
@@ -330,7 +340,15 @@ base::Status Settings::check() const {
             }
         }
     }
+    const auto [expose, allow, proxy_protocol, forward] = forwarding();
+    if (const auto rules = io::parse_forward_rules({expose, allow, proxy_protocol, forward}); !rules)
+        return base::invalid("--" + rules.error().message);
     return {};
+}
+
+ForwardingOptions Settings::forwarding() const {
+    return {at(SettingId::expose).items, at(SettingId::allow).items, at(SettingId::proxy_protocol).items,
+            at(SettingId::forward).items};
 }
 
 std::uint64_t Settings::number(SettingId id) const {
@@ -392,6 +410,7 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.clock_offset = std::chrono::duration_cast<milliseconds>(time(SettingId::clock_offset));
     options.stream_outage = std::chrono::duration_cast<milliseconds>(time(SettingId::stream_outage));
     options.stream_memory_mib = static_cast<std::uint32_t>(number(SettingId::stream_memory));
+    options.forwarding = forwarding();
     options.mesh = at(SettingId::mesh).text();
     options.type = at(SettingId::type).text();
     options.seeds = at(SettingId::seeds).items;

@@ -53,9 +53,13 @@ enum class SettingId : std::uint8_t {
     dht_bootstrap,
     allow_faults,
     stream_outage,
-    stream_memory
+    stream_memory,
+    expose,
+    allow,
+    proxy_protocol,
+    forward
 };
-inline constexpr std::size_t kSettingCount = 28;
+inline constexpr std::size_t kSettingCount = 32;
 
 struct Setting {
     SettingId id;
@@ -92,6 +96,7 @@ public:
     // Reads the files that settings name. Errors: mesh or type missing, staleness under three gossip intervals, a file
     // that cannot be read or is no ticket or list.
     [[nodiscard]] base::Result<NodeOptions> node_options() const;
+    [[nodiscard]] ForwardingOptions forwarding() const;
 
 private:
     base::Result<FileValues> read_file(const Parsed& flags, const Environment& environment);

@@ -14,7 +14,9 @@ namespace {
 using cli::SettingId;
 
 constexpr const char* kSite = "node.reload";
-constexpr SettingId kAtOnce[] = {SettingId::log, SettingId::log_format, SettingId::ticket, SettingId::revocations};
+constexpr SettingId kAtOnce[] = {
+    SettingId::log,    SettingId::log_format, SettingId::ticket,         SettingId::revocations,
+    SettingId::expose, SettingId::allow,      SettingId::proxy_protocol, SettingId::forward};
 
 bool is_file(const std::string& path) {
     std::error_code error;
@@ -61,6 +63,9 @@ void NodeReload::run(Node& node, io::Log& log) {
                   (fresh ? options.error() : fresh.error()).message.c_str());
         return;
     }
+    if (const Status set = node.set_forwarding(fresh->forwarding()); !set)
+        log.write(io::LogLevel::error, kSite, "%s; all rules of forwarding from before still count",
+                  set.error().message.c_str());
     configure_log(log, *fresh);
     log.write(io::LogLevel::info, kSite, "settings read again");
     name_the_rest(*fresh, log);

@@ -248,6 +248,8 @@ base::Status NodeStart::publish() {
     part->set_memory(std::move(memory));
     const auto discovery = discovery_config(options_);
     if (!discovery) return fail_step(std::move(span), discovery.error());
+    if (const auto set = part->set_forwarding(options_.forwarding); !set)
+        return fail_step(std::move(span), set.error());
     part->start_discovery(*key_, *discovery);
     part->publish();
     steps_.end(std::move(span));

@@ -6,6 +6,7 @@
 #include "base/units.hpp"
 #include "io/control/health_view.hpp"
 #include "io/files/fd.hpp"
+#include "io/forward/forwarder.hpp"
 #include "io/net/announced_addrs.hpp"
 #include "paths/relay_addrs.hpp"
 #include "telemetry/catalogue.hpp"
@@ -86,7 +87,8 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
       health_([this] { touch(); }),
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
-      advertise_(config.advertise) {
+      advertise_(config.advertise),
+      forwarder_(std::make_unique<Forwarder>(*this, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr)) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
@@ -369,7 +371,7 @@ bool Host::report_events() {
         judge_leaks(health_, *event, now());
         has_directory_changed |= std::holds_alternative<stack::DirectoryChanged>(*event);
         note_flow(*this, *event);
-        listener_.on_event(*event);
+        if (!forwarder_->on_event(*event)) listener_.on_event(*event);
     }
     if (has_directory_changed) relays_->on_directory_changed();
     return report_health() || reported > 0;

@@ -42,6 +42,8 @@
 
 namespace grapevine::io {
 
+class Forwarder;
+
 struct HostConfig {
     stack::Config stack;
     // Where to listen, at most kSocketsMax. Empty: 0.0.0.0:0, and [::]:0 where the machine has IPv6.
@@ -111,6 +113,8 @@ public:
     // thread. The host logs what begins and ends, and tells its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
+    // Only a node of a mesh may give it rules.
+    [[nodiscard]] Forwarder& forwarder() { return *forwarder_; }
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // Whether a router forwards a port to this node; asked for where peers see it behind a NAT.
     [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
@@ -185,6 +189,7 @@ private:
     std::vector<base::SocketAddr> sources_;  // announced_addrs.hpp
     std::unique_ptr<stack::Stack> stack_;
     std::unique_ptr<NodeRelays> relays_;
+    std::unique_ptr<Forwarder> forwarder_;
     PacketFaultCounters fault_counters_;
     std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
     std::unique_ptr<PortMapping> port_mapping_;

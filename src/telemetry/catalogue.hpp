@@ -62,6 +62,7 @@ inline constexpr SpanSpec kDeliver{"mesh.deliver", Target::delivery, Level::info
 inline constexpr SpanSpec kHandle{"mesh.deliver.handle", Target::delivery, Level::info, SpanKind::server};
 inline constexpr SpanSpec kResolve{"mesh.resolve", Target::fabric, Level::info, SpanKind::client};
 inline constexpr SpanSpec kResolveAnswered{"mesh.resolve.answer", Target::fabric, Level::info, SpanKind::server};
+inline constexpr SpanSpec kForwarded{"mesh.forward.connection", Target::delivery, Level::info};
 
 // Content for a whole mesh.
 inline constexpr SpanSpec kPublish{"mesh.publish", Target::delivery, Level::info, SpanKind::producer};

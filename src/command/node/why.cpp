@@ -175,6 +175,7 @@ int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
 
 int run_one(const cli::Parsed& parsed) {
     const std::string& about = parsed.positionals[0];
+    if (about.find('/') != std::string::npos) return run_why_service(parsed);
     // Somebody else of its mesh knows more of a node than itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));
     const int shown = show(parsed, reply);
@@ -224,7 +225,8 @@ Command why_command() {
                 "Since when a node is known and from whom, its last word, how it is connected, which addresses were "
                 "tried and what came of them, who suspects it, why it was declared dead, and why messages to it "
                 "failed. Of one NAME (or an id, or its beginning) another node of its mesh is asked, unless --node "
-                "says which; of two, each that runs here is asked about the other.",
+                "says which; of two, each that runs here is asked about the other. A service (mesh1.db/pg) is tried "
+                "with one connection.",
             .codes =
                 "0 told, 1 failed, 2 usage or fits several, 4 never heard of, or no such node runs, 5 denied, 124 "
                 "timed out",

@@ -47,6 +47,8 @@ public:
     // send(), then next_line().
     base::Result<std::string> ask(std::string_view request, base::Duration deadline);
 
+    // What was read behind the last line.
+    [[nodiscard]] const std::string& rest() const { return buffer_; }
     [[nodiscard]] int fd() const { return socket_.get(); }
 
 private:

@@ -8,6 +8,7 @@
 #include "io/control/fault_request.hpp"
 #include "io/control/json.hpp"
 #include "io/control/request_reader.hpp"
+#include "wire/digest.hpp"
 
 namespace grapevine::io {
 
@@ -112,6 +113,37 @@ ControlRequest decode_fault_request(RequestReader& in) {
     return decode_fault(in);
 }
 
+std::vector<std::string> decode_texts(RequestReader& in, std::string_view name) {
+    std::vector<std::string> texts;
+    const json::value* list = in.find(name);
+    if (list == nullptr) return texts;
+    if (!list->is_array() || !std::ranges::all_of(list->get_array(), &json::value::is_string))
+        in.refuse("request: '" + std::string(name) + "' must be a list of strings");
+    else
+        for (const json::value& text : list->get_array())
+            texts.emplace_back(text.get_string());
+    return texts;
+}
+
+ControlRequest decode_forwarding(RequestReader& in) {
+    ForwardingRequest out;
+    if (in.has("remove_service"))
+        out.remove_service = in.take("", wire::parse_name("service", in.text("remove_service")));
+    else if (in.has("remove_forward"))
+        out.remove_forward = in.take("forward: ", StreamAddr::parse(in.text("remove_forward")));
+    else
+        out.add = in.take("", parse_forward_rules({decode_texts(in, "expose"), decode_texts(in, "allow"),
+                                                   decode_texts(in, "proxy_protocol"), decode_texts(in, "forward")}));
+    return out;
+}
+
+ControlRequest decode_dial(RequestReader& in) {
+    DialRequest out{in.text("name", kControlNameMax)};
+    if (const auto named = check_service_name(out.name); !named)
+        in.refuse("'" + base::printable(out.name) + "': " + named.error().message);
+    return out;
+}
+
 struct Operation {
     std::string_view name;
     ControlRequest (*decode)(RequestReader& in);
@@ -137,6 +169,9 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"trust", decode_trust},
                                                        {"distrust", decode_distrust},
                                                        {"fault", decode_fault_request},
+                                                       {"forwarding", decode_forwarding},
+                                                       {"connections", plain<ConnectionsRequest>},
+                                                       {"dial", decode_dial},
                                                        {"stop", plain<StopRequest>}});
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "base/time.hpp"
 #include "delivery/delivery_types.hpp"
 #include "io/faults/fault_spec.hpp"
+#include "io/forward/forward_rules.hpp"
 #include "telemetry/filter.hpp"
 #include "wire/admission.hpp"
 
@@ -87,10 +88,21 @@ struct FaultRequest {
     bool end = false;  // All faults of this client.
 };
 
-using ControlRequest = std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest,
-                                    LogLevelRequest, DeliverRequest, PublishRequest, ResolveRequest, CacheRequest,
-                                    WhyRequest, AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest,
-                                    DistrustRequest, ProduceRequest, HealthRequest, NetworkRequest, FaultRequest>;
+struct ForwardingRequest {  // At most one of the three.
+    ForwardRules add;
+    std::optional<std::string> remove_service;
+    std::optional<StreamAddr> remove_forward;
+};
+struct ConnectionsRequest {};
+struct DialRequest {
+    std::string name;
+};
+
+using ControlRequest =
+    std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest, LogLevelRequest,
+                 DeliverRequest, PublishRequest, ResolveRequest, CacheRequest, WhyRequest, AdmissionRequest,
+                 AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest, HealthRequest,
+                 NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

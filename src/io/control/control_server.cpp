@@ -243,6 +243,12 @@ void ControlServer::answer(ClientId id, std::string_view line) {
     append(id, *client, line);
 }
 
+Fd ControlServer::detach(ClientId id) {
+    Fd socket = std::move(clients_.at(id).socket);
+    forget(id);
+    return socket;
+}
+
 void ControlServer::say(ClientId id, std::string_view line) {
     Client* client = find(id);
     if (client != nullptr && client->out.size() + line.size() <= kWatchBacklogMax) append(id, *client, line);

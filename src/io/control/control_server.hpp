@@ -91,6 +91,8 @@ public:
 
     // One line without its newline. An answer above kControlAnswerMax becomes an error. A client that is gone: nothing.
     void answer(ClientId client, std::string_view line);
+    // In place of an answer, while the request is served: its socket is the caller's from now on.
+    Fd detach(ClientId client);
     // A line ahead of the answer; left out where the client has not read the ones before (kWatchBacklogMax).
     void say(ClientId client, std::string_view line);
     // The client holds a lease from now on, or does not any more. Before the answer to what asked for it.

@@ -10,6 +10,7 @@
 #include "base/overloaded.hpp"
 #include "io/control/fabric_views.hpp"
 #include "io/control/fault_request.hpp"
+#include "io/control/forward_view.hpp"
 #include "io/control/health_view.hpp"
 #include "io/control/ledger_view.hpp"
 #include "io/control/network_view.hpp"
@@ -78,6 +79,9 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                        if (!wanted.end) return begin_fault(client, wanted.spec);
                        server_->answer(client, encode_ended(end_faults(client)));
                    },
+                   [&](const ForwardingRequest& wanted) { server_->answer(client, change_forwarding(host_, wanted)); },
+                   [&](const ConnectionsRequest&) { server_->answer(client, encode_connections(host_)); },
+                   [&](const DialRequest& wanted) { host_.forwarder().dial(wanted.name, server_->detach(client)); },
                    [&](const StopRequest&) {
                        server_->answer(client, R"({"ok":true,"stopping":true})");
                        stop_();

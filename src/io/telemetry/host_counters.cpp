@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "base/units.hpp"
+#include "io/forward/forwarder.hpp"
 #include "io/host.hpp"
 
 namespace grapevine::io {
@@ -74,6 +75,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
     all.push_back({"faults.delayed", fault_counters_.delayed});
     for (stack::NamedCounter& counter : relays_->named_counters())
         all.push_back(std::move(counter));
+    forwarder_->add_counters(all);
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});

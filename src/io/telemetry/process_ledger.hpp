@@ -68,7 +68,7 @@ private:
 class ConnectionRoom {
 public:
     explicit ConnectionRoom(std::uint64_t most);
-    ConnectionRoom(const ConnectionRoom&) = delete;
+    ConnectionRoom(ConnectionRoom&& other) noexcept : most_(other.most_) { other.most_ = 0; }
     ConnectionRoom& operator=(const ConnectionRoom&) = delete;
     ~ConnectionRoom();
 

@@ -1,0 +1,203 @@
+#include "io/forward/forwarder.hpp"
+
+#include <sys/socket.h>
+
+#include "base/encoding.hpp"
+#include "io/control/control_request.hpp"
+#include "io/control/forward_view.hpp"
+#include "io/control/node_views.hpp"
+#include "io/control/why_view.hpp"
+#include "io/forward/proxy_header.hpp"
+#include "io/host.hpp"
+#include "stack/services.hpp"
+#include "telemetry/catalogue.hpp"
+
+namespace grapevine::io {
+namespace {
+
+// With these, the refusals of a forwarder begin.
+constexpr std::string_view kNotAllowed = "not allowed", kBackendRefuses = "the backend refuses";
+
+std::pair<ForwardEnd, std::string> cause_of_failure(const Host& host, const delivery::Finished& finished) {
+    using enum delivery::Ending;
+    const std::string said = base::printable(base::as_text(finished.payload), wire::kOutcomeTextMax);
+    const std::string why = why_not_delivered(host, finished);
+    const std::string more = why.empty() ? "" : ": " + why;
+    switch (finished.ending) {
+        case unknown_mesh: return {ForwardEnd::not_offered, "nobody offers it: its mesh is not known"};
+        case no_such_node: return {ForwardEnd::not_offered, "nobody offers it" + more};
+        case ambiguous: return {ForwardEnd::not_offered, "its name fits several nodes"};
+        case peer_busy: return {ForwardEnd::exhausted, "one of the two nodes has too many streams"};
+        case handler_failed: return {ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + said};
+        case refused:
+            if (said == delivery::kNoHandler) return {ForwardEnd::not_offered, "nobody offers it"};
+            if (said.starts_with(kBackendRefuses)) return {ForwardEnd::backend_refused, said};
+            return {ForwardEnd::not_allowed,
+                    said.empty() ? "not allowed: its mesh or its handler refuses this node" : said};
+        default: return {ForwardEnd::no_path, "no path" + (why.empty() ? ": no answer came" : more)};
+    }
+}
+
+// The socket is empty, and takes a line.
+void tell_dialler(const Fd& socket, const ForwardedRow& row) {
+    const base::ErrorCode code = row.end == ForwardEnd::not_offered   ? base::ErrorCode::not_found
+                                 : row.end == ForwardEnd::not_allowed ? base::ErrorCode::denied
+                                                                      : base::ErrorCode::failed;
+    const std::string line = encode_control_error({code, row.name + ": " + row.reason}) + '\n';
+    ::send(socket.get(), line.data(), line.size(), MSG_NOSIGNAL);
+}
+
+// It is made at the end, because thousands of connections may be open for months.
+void record_span(telemetry::Recorder& recorder, const ForwardedRow& row, base::Duration age) {
+    const std::uint64_t began = recorder.unix_ns() - static_cast<std::uint64_t>(age.count());
+    telemetry::OpenSpan span = recorder.begin_at(telemetry::spans::kForwarded, began);
+    if (!span) return;
+    span.set("name", row.name).set("direction", row.side == stack::StreamSide::ours ? "out" : "in");
+    span.set("outcome", kForwardEnds[static_cast<std::size_t>(row.end)]);
+    span.set("bytes_sent", static_cast<std::int64_t>(row.sent))
+        .set("bytes_received", static_cast<std::int64_t>(row.received));
+    if (row.peer) span.set("peer_id", row.peer->id.hex());
+    if (!row.reason.empty()) span.fail(row.reason);
+    recorder.end(std::move(span));
+}
+
+}  // namespace
+
+bool Forwarder::on_event(stack::Event& event) {
+    if (auto* bytes = std::get_if<stack::ByteStreamEvent>(&event)) {
+        const auto found = connections_.find(std::visit([](const auto& e) { return e.stream; }, *bytes));
+        if (found == connections_.end() || !found->second.tunnel) return false;
+        found->second.tunnel->on_event(*bytes);
+        return true;
+    }
+    if (const auto* finished = stack::report_in<delivery::Finished>(event)) {
+        const stack::ByteStreamRef stream = services::ByteStreams::ref_of(finished->message);
+        if (!connections_.contains(stream)) return false;
+        on_opened(stream, *finished);
+        return true;
+    }
+    const auto* call = stack::report_in<delivery::Handle>(event);
+    const ExposeRule* rule = call == nullptr ? nullptr : rule_for(call->name);
+    if (rule != nullptr) on_call(*call, *rule);
+    return rule != nullptr;
+}
+
+void Forwarder::dial(const std::string& name, Fd socket) {
+    open(std::nullopt, name, std::move(socket), "dial");
+}
+
+void Forwarder::open(std::optional<StreamAddr> listener, const std::string& name, base::Result<Fd> client,
+                     const std::string& from) {
+    Connection connection{{++numbers_, stack::StreamSide::ours, name, from, host_.now()}, listener};
+    if (!client) return record(connection, ForwardEnd::exhausted, client.error().message);
+    connection.client = std::move(*client);
+    const auto message =
+        host_.stack().services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {}}, host_.now());
+    host_.touch();
+    if (!message) return record(connection, ForwardEnd::exhausted, delivery_error(message.error(), name).message);
+    connections_.emplace(services::ByteStreams::ref_of(message->sequence), std::move(connection));
+    if (listener && ++listeners_.at(*listener).opening >= kOpeningMax) listeners_.at(*listener).socket->pause();
+}
+
+void Forwarder::on_opened(const stack::ByteStreamRef& stream, const delivery::Finished& finished) {
+    Connection& connection = connections_.at(stream);
+    if (connection.listener) {
+        Listening& listening = listeners_.at(*connection.listener);
+        --listening.opening;
+        listening.socket->resume();
+    }
+    if (finished.peer) connection.row.peer = stack::Caller{*finished.peer};
+    if (finished.ending != delivery::Ending::acknowledged) {
+        const auto [how, reason] = cause_of_failure(host_, finished);
+        return end(stream, how, reason);
+    }
+    const std::string line = connection.listener ? "" : encode_dialled(host_, connection.row) + '\n';
+    join(stream, std::move(connection.client), base::to_bytes(line));
+}
+
+void Forwarder::on_call(const delivery::Handle& call, const ExposeRule& rule) {
+    const stack::ByteStreamRef stream = services::ByteStreams::ref_of(call.handle);
+    const stack::Caller caller = stack::caller_of(host_.stack(), call.from);
+    Connection& connection = connections_[stream];
+    connection.row = {++numbers_, stream.side, call.name, rule.backend.text(), host_.now(), caller};
+    if (!rule.allows(caller))
+        return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": no rule names " + caller.name());
+    if (call.kind != delivery::MessageKind::stream)
+        return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": it takes streams only");
+    connection.dial = std::make_unique<BackendDial>(
+        host_.runtime(), rule.backend,
+        [this, stream](base::Result<Fd> socket) { on_backend(stream, std::move(socket)); });
+}
+
+void Forwarder::on_backend(const stack::ByteStreamRef& stream, base::Result<Fd> socket) {
+    if (!socket)
+        return end(stream, ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + socket.error().message);
+    Connection& connection = connections_.at(stream);
+    connection.dial.reset();
+    host_.touch();
+    if (host_.stack().services()->delivery.answer({stream.value}, {}, host_.now()) == delivery::Answered::late)
+        return end(stream, ForwardEnd::reset, "the caller has given up");
+    const bool tells = rule_for(connection.row.name)->sends_proxy_header;
+    join(stream, std::move(*socket), tells ? proxy_header(*connection.row.peer, host_.stack().id()) : base::Bytes());
+}
+
+void Forwarder::join(const stack::ByteStreamRef& stream, Fd socket, base::Bytes first) {
+    connections_.at(stream).tunnel = std::make_unique<Tunnel>(
+        host_, stream, std::move(socket), std::move(first), [this, stream](const std::string& error) {
+            end(stream, error.empty() ? ForwardEnd::finished : ForwardEnd::reset, error);
+        });
+}
+
+void Forwarder::end(stack::ByteStreamRef stream, ForwardEnd how, const std::string& reason) {
+    Connection connection = std::move(connections_.extract(stream).mapped());
+    stack::Services& services = *host_.stack().services();
+    if (!connection.tunnel && stream.side == stack::StreamSide::ours)
+        services.delivery.cancel({stream.value}, host_.now());
+    if (!connection.tunnel && stream.side == stack::StreamSide::theirs)
+        services.delivery.answer({stream.value}, {delivery::Disposition::refused, base::to_bytes(reason)}, host_.now());
+    services.streams.reset(stream, static_cast<std::uint32_t>(TunnelReset::by_rule),
+                           host_.now());  // If it is still open.
+    host_.touch();
+    record(connection, how, reason);
+}
+
+void Forwarder::record(const Connection& connection, ForwardEnd how, const std::string& reason) {
+    ForwardedRow row = row_of(connection);
+    row.end = how;
+    row.reason = reason;
+    ++ended_[static_cast<std::size_t>(how)];
+    if (recorder_ != nullptr) record_span(*recorder_, row, host_.now() - row.began);
+    if (how == ForwardEnd::finished) return;
+    if (connection.client.valid() && !connection.listener) tell_dialler(connection.client, row);
+    const bool is_ours = row.side == stack::StreamSide::ours;
+    const std::string route =
+        is_ours ? row.local + " to " + row.name : row.peer->name() + " to " + row.name + " at " + row.local;
+    host_.runtime().log().write(how == ForwardEnd::reset ? LogLevel::info : LogLevel::warn, "io.forward", "%s: %s",
+                                route.c_str(), reason.c_str());
+    if (failures_.size() == kFailuresKept) failures_.pop_front();
+    failures_.push_back(std::move(row));
+}
+
+ForwardedRow Forwarder::row_of(const Connection& connection) {
+    ForwardedRow row = connection.row;
+    if (connection.tunnel) {
+        row.sent = connection.tunnel->sent();
+        row.received = connection.tunnel->received();
+    }
+    return row;
+}
+
+std::vector<ForwardedRow> Forwarder::connections() const {
+    std::vector<ForwardedRow> rows;
+    for (const auto& [stream, connection] : connections_)
+        rows.push_back(row_of(connection));
+    return rows;
+}
+
+void Forwarder::add_counters(std::vector<stack::NamedCounter>& counters) const {
+    counters.push_back({"forward.live", connections_.size()});
+    for (std::size_t i = 0; i < ended_.size(); ++i)
+        counters.push_back({"forward.ended." + std::string(kForwardEnds[i]), ended_[i]});
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,125 @@
+// How the rules of a forwarder change.
+
+#include <algorithm>
+
+#include "io/forward/forwarder.hpp"
+#include "io/host.hpp"
+#include "stack/services.hpp"
+#include "wire/names.hpp"
+
+namespace grapevine::io {
+namespace {
+
+// Connections to one backend that are being made, and those that wait for their turn.
+constexpr delivery::Service kBackendQueue{.concurrency = 128, .queue_max = 4096, .payload_max = 0, .reply_max = 0};
+
+ForwardRules overlaid(ForwardRules upper, ForwardRules lower) {
+    upper.exposed.merge(lower.exposed);
+    upper.forwards.merge(lower.forwards);
+    return upper;
+}
+
+}  // namespace
+
+base::Status Forwarder::add(ForwardRules rules) {
+    return apply(configured_, overlaid(std::move(rules), added_));
+}
+
+base::Status Forwarder::remove_exposed(const std::string& service) {
+    if (configured_.exposed.erase(service) + added_.exposed.erase(service) > 0) return apply(configured_, added_);
+    return base::fail(base::ErrorCode::not_found, "service '" + service + "': is not exposed");
+}
+
+base::Status Forwarder::remove_forward(const StreamAddr& listen) {
+    if (configured_.forwards.erase(listen) + added_.forwards.erase(listen) > 0) return apply(configured_, added_);
+    return base::fail(base::ErrorCode::not_found, listen.text() + ": is not forwarded");
+}
+
+base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
+    ForwardRules rules = overlaid(added, configured);
+    if (auto ready = check(rules); !ready) return ready;
+    if (auto ready = listen(rules); !ready) return ready;
+    offer(rules);
+    configured_ = std::move(configured);
+    added_ = std::move(added);
+    rules_ = std::move(rules);
+    for (auto it = connections_.begin(); it != connections_.end();)
+        if (const auto& [stream, connection] = *it++; !is_permitted(connection))
+            end(stream, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
+    return {};
+}
+
+base::Status Forwarder::check(const ForwardRules& rules) const {
+    std::vector<std::string> offered = host_.stack().services()->delivery.offered();
+    std::erase_if(offered, [this](const std::string& service) { return rules_.exposed.contains(service); });
+    for (const auto& [service, rule] : rules.exposed) {
+        if (std::ranges::count(offered, service) > 0)
+            return base::fail("expose '" + service + "': the application serves it itself");
+        if (rules.forwards.contains(rule.backend))
+            return base::invalid("expose '" + service + "': " + rule.backend.text() +
+                                 " is a forward, which could lead back here");
+        offered.push_back(service);
+    }
+    return wire::check_services(offered);
+}
+
+base::Status Forwarder::listen(const ForwardRules& rules) {
+    std::map<StreamAddr, Listening> fresh;
+    for (const auto& [addr, name] : rules.forwards) {
+        if (listeners_.contains(addr)) continue;
+        auto socket = ForwardListener::open(host_.runtime(), addr,
+                                            [this, at = addr](base::Result<Fd> client, const std::string& from) {
+                                                open(at, rules_.forwards.at(at), std::move(client), from);
+                                            });
+        if (!socket) return tl::unexpected(socket.error());
+        fresh[addr].socket = std::move(*socket);
+    }
+    std::erase_if(listeners_, [&](const auto& listener) { return !rules.forwards.contains(listener.first); });
+    listeners_.merge(fresh);
+    return {};
+}
+
+void Forwarder::offer(const ForwardRules& rules) {
+    services::Delivery& delivery = host_.stack().services()->delivery;
+    Log& log = host_.runtime().log();
+    for (const auto& [service, rule] : rules_.exposed)
+        if (!rules.exposed.contains(service)) delivery.stop_serving('/' + service, host_.now());
+    for (const auto& [service, rule] : rules.exposed) {
+        if (const ExposeRule* before = rule_for('/' + service); before != nullptr && *before == rule) continue;
+        if (delivery.serve('/' + service, kBackendQueue, host_.now()) == base::Admitted::no)
+            log.write(LogLevel::error, "io.expose", "%s: is not offered: this node has too many handlers",
+                      service.c_str());
+        for (const std::string& warning : warnings(service, rule))
+            log.write(LogLevel::warn, "io.expose", "%s", warning.c_str());
+    }
+    host_.touch();
+}
+
+std::vector<std::string> Forwarder::warnings(const std::string& service, const ExposeRule& rule) const {
+    if (rule.allowed.empty()) return {service + ": nobody may use it; name callers with --allow"};
+    const stack::Caller self = stack::caller_of(host_.stack(), host_.stack().id());
+    std::vector<std::string> out;
+    for (const std::string& who : rule.allowed) {
+        if (base::EndpointId::parse(who)) continue;
+        if (!self.is_vouched)
+            out.push_back(service + ": the mesh is open, so anybody can call itself " + who +
+                          "; allow ids, or close the mesh");
+        else if (who.substr(0, who.find('.')) != self.mesh)
+            out.push_back(service + ": any visitor of this mesh can call itself " + who + "; allow ids instead");
+    }
+    return out;
+}
+
+const ExposeRule* Forwarder::rule_for(std::string_view name) const {
+    const auto found = rules_.exposed.find(wire::split_service(name).service.value_or(""));
+    return found == rules_.exposed.end() ? nullptr : &found->second;
+}
+
+bool Forwarder::is_permitted(const Connection& connection) const {
+    if (connection.row.side == stack::StreamSide::ours)
+        return !connection.listener || rules_.forwards.contains(*connection.listener);
+    const ExposeRule* rule = rule_for(connection.row.name);
+    return rule != nullptr && rule->allows(*connection.row.peer);
+}
+
+}  // namespace grapevine::io

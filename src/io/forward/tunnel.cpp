@@ -1,0 +1,134 @@
+#include "io/forward/tunnel.hpp"
+
+#include <algorithm>
+#include <cerrno>
+
+#include <sys/socket.h>
+
+#include "io/forward/stream_sockets.hpp"
+#include "io/host.hpp"
+#include "stack/services.hpp"
+
+namespace grapevine::io {
+namespace {
+
+constexpr std::size_t kTunnelReadMax = 256U << 10U;
+constexpr std::size_t kSmallPieceMax = 4096;  // Such are joined, so that single bytes do not cost a list node each.
+constexpr base::Duration kLastBytesPoll = std::chrono::milliseconds(10);
+
+std::string reason_of(const stack::StreamOver& over) {
+    if (over.ending == stack::StreamEnding::leaving) return "one of the two nodes has left the mesh";
+    if (over.ending == stack::StreamEnding::lost)
+        return "the peer has restarted, was silent for too long, or one of the two is no longer admitted";
+    if (over.code == static_cast<std::uint32_t>(TunnelReset::by_rule)) return "the peer has removed its rule";
+    return "reset at the other end";
+}
+
+}  // namespace
+
+Tunnel::Tunnel(Host& host, stack::ByteStreamRef stream, Fd socket, base::Bytes first, Ended ended)
+    : host_(host),
+      runtime_(host.runtime()),
+      stream_(stream),
+      socket_(std::move(socket)),
+      ended_(std::move(ended)),
+      own_bytes_(first.size()) {
+    const auto watch = runtime_.watch(socket_.get(), [this] { read_socket(); });
+    watch_ = watch.value_or(WatchId{});
+    if (!first.empty()) to_socket_.push_back(std::move(first));
+    watch ? write_socket() : end(watch.error().message);
+}
+
+Tunnel::~Tunnel() {
+    runtime_.unwatch(watch_);
+    runtime_.cancel(task_);
+}
+
+void Tunnel::on_event(stack::ByteStreamEvent& event) {
+    if (!ended_) return;
+    if (auto* bytes = std::get_if<stack::StreamBytes>(&event)) {
+        const bool waits = !to_socket_.empty();
+        received_ += bytes->data.size();
+        has_peer_finished_ = bytes->fin;
+        if (waits && to_socket_.back().size() < kSmallPieceMax)
+            to_socket_.back().insert(to_socket_.back().end(), bytes->data.begin(), bytes->data.end());
+        else if (!bytes->data.empty())
+            to_socket_.push_back(std::move(bytes->data));
+        if (!waits) write_socket();
+    } else if (const auto* over = std::get_if<stack::StreamOver>(&event)) {
+        is_stream_over_ = true;
+        over->ending == stack::StreamEnding::finished ? write_socket() : end(reason_of(*over));
+    } else if (!has_read_all_) {
+        runtime_.resume_reading(watch_);
+        write_stream(std::exchange(to_stream_, {}));
+    }
+}
+
+// One byte more than fits is read: the stream tells of room only after it has refused something.
+void Tunnel::read_socket() {
+    services::Carriers& streams = host_.stack().services()->streams;
+    const auto buffer = runtime_.scratch(kTunnelReadMax);
+    const ssize_t got =
+        ::recv(socket_.get(), buffer.data(), std::min(kTunnelReadMax, streams.send_state(stream_).room + 1), 0);
+    if (got > 0) return write_stream(buffer.first(static_cast<std::size_t>(got)));
+    const int error = got < 0 ? errno : error_;
+    if (error == EAGAIN || error == EINTR) return;
+    has_read_all_ = true;
+    runtime_.pause_reading(watch_);
+    if (error != 0) return on_socket_error(error);
+    (void)streams.write(stream_, {}, node::Last::yes, host_.now());
+    host_.touch();
+}
+
+// If the stream fails, StreamOver follows.
+void Tunnel::write_stream(base::ByteView data) {
+    const std::size_t taken =
+        host_.stack().services()->streams.write(stream_, data, node::Last::no, host_.now()).value_or(0);
+    host_.touch();
+    sent_ += taken;
+    if (taken == data.size()) return;
+    to_stream_.assign(data.begin() + static_cast<std::ptrdiff_t>(taken), data.end());
+    runtime_.pause_reading(watch_);
+}
+
+void Tunnel::write_socket() {
+    if (error_ != 0) return;
+    while (!to_socket_.empty()) {
+        const base::ByteView piece = base::ByteView(to_socket_.front()).subspan(written_);
+        const ssize_t took = ::send(socket_.get(), piece.data(), piece.size(), MSG_NOSIGNAL);
+        if (took < 0 && errno != EAGAIN && errno != EINTR) return on_socket_error(errno);
+        if (took < 0) return runtime_.when_writable(watch_, [this] { write_socket(); });
+        const auto taken = static_cast<std::size_t>(took);
+        const std::size_t own = std::min(own_bytes_, taken);
+        own_bytes_ -= own;
+        host_.stack().services()->streams.consume(stream_, taken - own, host_.now());
+        host_.touch();
+        written_ = taken == piece.size() ? 0 : written_ + taken;
+        if (taken == piece.size()) to_socket_.pop_front();
+    }
+    if (has_peer_finished_) ::shutdown(socket_.get(), SHUT_WR);
+    if (is_stream_over_) end({});
+}
+
+void Tunnel::on_socket_error(int error) {
+    if (error_ != 0) return;
+    error_ = error;
+    reset_when_sent(host_.now() + kLastBytesMax);
+}
+
+void Tunnel::reset_when_sent(base::TimePoint latest) {
+    const bool is_sent = has_read_all_ && host_.stack().services()->streams.send_state(stream_).unacknowledged == 0;
+    if (is_sent || host_.now() >= latest) return end("reset at this end: " + errno_text(error_));
+    task_ = runtime_.at(host_.now() + kLastBytesPoll, kLastBytesPoll, [this, latest] { reset_when_sent(latest); });
+}
+
+void Tunnel::end(std::string error) {
+    runtime_.unwatch(watch_);
+    runtime_.cancel(task_);
+    if (error.empty()) close_in_order(std::move(socket_));
+    host_.stack().services()->streams.reset(stream_, static_cast<std::uint32_t>(TunnelReset::by_program), host_.now());
+    host_.touch();
+    task_ = runtime_.defer([ended = std::exchange(ended_, nullptr), why = std::move(error)] { ended(why); });
+}
+
+}  // namespace grapevine::io

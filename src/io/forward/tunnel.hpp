@@ -1,0 +1,67 @@
+#pragma once
+
+// Copies bytes between a socket and an open stream by name.
+//
+// - Each direction ends by itself (half-close). Any other end of one side resets the other.
+// - The socket is read only as far as the stream has room, and the peer gets credit only for what the socket took. So
+//   back-pressure reaches the sender.
+// - A program often says why before it hangs up. So what came before a reset has kLastBytesMax to reach the peer.
+
+#include <functional>
+#include <list>
+#include <string>
+
+#include "io/loop/runtime.hpp"
+#include "stack/stack_types.hpp"
+
+namespace grapevine::io {
+
+class Host;
+
+inline constexpr base::Duration kLastBytesMax = std::chrono::seconds(1);
+
+// The codes with which a forwarder resets a stream.
+enum class TunnelReset : std::uint32_t { by_program = 1, by_rule = 2 };
+
+class Tunnel {
+public:
+    // Called once, at the end of a turn; it must destroy this. Empty: both sides have said all.
+    using Ended = std::function<void(const std::string& error)>;
+
+    // `first` is written to the socket before all else.
+    Tunnel(Host& host, stack::ByteStreamRef stream, Fd socket, base::Bytes first, Ended ended);
+    ~Tunnel();
+    Tunnel(const Tunnel&) = delete;
+    Tunnel& operator=(const Tunnel&) = delete;
+
+    void on_event(stack::ByteStreamEvent& event);
+
+    // Bytes, to and from the peer.
+    [[nodiscard]] std::uint64_t sent() const { return sent_; }
+    [[nodiscard]] std::uint64_t received() const { return received_; }
+
+private:
+    void read_socket();
+    void write_stream(base::ByteView data);
+    void write_socket();
+    void on_socket_error(int error);
+    void reset_when_sent(base::TimePoint latest);
+    void end(std::string error);
+
+    Host& host_;
+    Runtime& runtime_;
+    stack::ByteStreamRef stream_;
+    Fd socket_;
+    Ended ended_;
+    WatchId watch_;
+    TaskId task_;
+    base::Bytes to_stream_;  // For which it had no room.
+    std::list<base::Bytes> to_socket_;
+    std::size_t written_ = 0;  // Of the first of these.
+    std::size_t own_bytes_;    // Of `first`, still to write.
+    std::uint64_t sent_ = 0, received_ = 0;
+    int error_ = 0;  // Of the socket.
+    bool has_read_all_ = false, has_peer_finished_ = false, is_stream_over_ = false;
+};
+
+}  // namespace grapevine::io
