@@ -7,6 +7,7 @@ endif()
 
 set(bench_idle_floor_links "")
 set(bench_startup_floor_links "")
+set(bench_link_links "")
 set(bench_memory_links grapevine_quic)
 set(bench_handshake_links grapevine_quic)
 set(bench_backbone_links grapevine_sim)

@@ -256,7 +256,9 @@ TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
     ASSERT_TRUE(world.run([&] { return both_connected(client, server); }));
     const StreamRef stream = client.endpoint->open_stream(ref, Direction::unidirectional).value();
     client.send_all(ref, stream, random_bytes(world.rng, 50'000'000));
+    world.link.loss = 0.01;  // So that it is the congestion window that is full, and not the stream's.
     world.run_for(500ms);
+    world.link.loss = 0;
     const auto& received = server.received.begin()->second.data;
     ASSERT_GT(received.size(), 100'000U);
     base::TimePoint probed = world.now;

@@ -36,7 +36,7 @@ protected:
     base::Duration send(StreamRef stream, std::size_t bytes, bool fin = false) {
         const base::TimePoint sent = world.now;
         EXPECT_TRUE(client.endpoint->write(ours, stream, base::Bytes(bytes), fin));
-        EXPECT_TRUE(world.run([&] { return client.endpoint->unacknowledged(ours, stream) == 0; }));
+        EXPECT_TRUE(world.run([&] { return client.endpoint->send_state(ours, stream).unacknowledged == 0; }));
         return world.now - sent;
     }
     StreamRef open() { return client.endpoint->open_stream(ours, Direction::unidirectional).value(); }
@@ -219,7 +219,7 @@ TEST_F(SparingTest, OneAcknowledgementCoversSeveralSmallMessages) {
     }
     world.run_for(1s);
     EXPECT_LE(from_server, 25U);
-    EXPECT_EQ(client.endpoint->unacknowledged(ours, stream), 0U);
+    EXPECT_EQ(client.endpoint->send_state(ours, stream).unacknowledged, 0U);
     EXPECT_EQ(client.endpoint->stats(ours)->packets_lost, 0U);
 }
 

@@ -37,7 +37,8 @@ TEST(ReceiveWindow, GrantsCreditInQuartersAndNeverTakesItBack) {
     window.on_consumed(1, {});
     EXPECT_EQ(window.grant(1000), 250U);
     EXPECT_EQ(window.grant(100), 0U);
-    EXPECT_EQ(window.grant(3000), 2000U);
+    window.on_consumed(750, {});
+    EXPECT_EQ(window.grant(3000), 2750U);
 }
 
 TEST(StreamBudget, SharesShrinkAsItFills) {

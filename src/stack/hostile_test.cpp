@@ -168,7 +168,7 @@ TEST_F(Hostile, ConnectionsBeyondTheLimitPerPeerAreRefused) {
 
 TEST_F(Hostile, AFrameOfDeliveryThatHasNoPlaceThereEndsTheConnection) {
     for (const wire::DeliveryFrame& frame :
-         {wire::DeliveryFrame(wire::Outcome{}), wire::DeliveryFrame(wire::Window{})}) {
+         {wire::DeliveryFrame(wire::Outcome{}), wire::DeliveryFrame(wire::Window{1, 1})}) {
         const auto connection = connect(wire::kMeshAlpn);
         send(connection, kBidi, wire::encode(wire::Hello{1, std::string(kHostileMesh), "gateway"}), true);
         send(connection, kBidi, wire::encode(frame), false);
@@ -194,12 +194,12 @@ TEST_F(Hostile, WhoDoesNotReadOutcomesLosesItsSession) {
         victim_.services()->delivery.answer(handle->handle, std::move(reply), now_);
     }
     ASSERT_TRUE(answered);
-    for (int i = 0; i < 200 && !closed(connection); ++i) {
+    for (int i = 0; i < 400 && !closed(connection); ++i) {
         (void)attacker_.write(connection, stream, wire::encode(deliver(1, 10)), false);
         exchange();
     }
     EXPECT_TRUE(closed(connection));
-    EXPECT_EQ(counter("delivery.violations"), 1U);
+    EXPECT_EQ(counter("mesh.dropped_unread"), 1U);
     EXPECT_EQ(counter("delivery.handed_over"), 1U);
     expect_still_serving();
 }

@@ -262,7 +262,7 @@ void PeerHistory::settle(const Watched& dial, AddressFate answered, AddressFate 
             one.fate = answered;
         else if (one.fate == AddressFate::trying)
             one.fate = others;
-        if (one.fate != AddressFate::no_answer) one.answered_knock = false;
+        if (winner != nullptr || one.fate != AddressFate::no_answer) one.answered_knock = false;
         one.settled = one.fate;
         one.settled_at = now;
     }

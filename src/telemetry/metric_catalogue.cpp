@@ -19,7 +19,7 @@ struct Source {
 struct Row {
     MetricSpec spec;
     std::string_view label;  // The key of the label in which the points differ. Empty: none.
-    Source sources[14];      // An empty one: no more.
+    Source sources[15];      // An empty one: no more.
     double unit = 0;         // Of the counters; 0: integers, exported as they are.
 };
 

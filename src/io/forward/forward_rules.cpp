@@ -110,9 +110,9 @@ base::Status check_service_name(std::string_view name) {
 base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts) {
     ForwardRules rules;
     for (const auto& [flag, values, add] :
-         {std::tuple("expose", &texts.expose, add_exposed), std::tuple("allow", &texts.allow, add_allowed),
-          std::tuple("proxy-protocol", &texts.proxy_protocol, add_proxy_protocol),
-          std::tuple("forward", &texts.forward, add_forward)})
+         {std::tuple("expose", &texts.expose, &add_exposed), std::tuple("allow", &texts.allow, &add_allowed),
+          std::tuple("proxy-protocol", &texts.proxy_protocol, &add_proxy_protocol),
+          std::tuple("forward", &texts.forward, &add_forward)})
         for (const std::string& value : *values)
             if (const auto added = add(rules, value); !added)
                 return base::invalid(std::string(flag) + " '" + base::printable(value) + "': " + added.error().message);

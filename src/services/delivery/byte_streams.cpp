@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "wire/names.hpp"
+#include "wire/publication.hpp"
 
 namespace grapevine::services {
 

@@ -1,0 +1,94 @@
+"""Three sites behind three routers of the NAT lab, joined by forwards as docs/recipes.md describes.
+
+Site k has the address 127.0.1.k on every host. The third site has no UDP, so only the relay leads there.
+"""
+
+import random
+import select
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from harness import Failure
+from peers import Unavailable
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "tests"))
+import nat_lab  # noqa: E402
+from nat_lab.nodes import Node  # noqa: E402
+
+ROUTERS = {1: "port-restricted", 2: "symmetric", 3: "no-udp"}
+
+
+def pause(seconds):
+    select.select([], [], [], seconds)
+
+
+def wait_for(attempt, seconds, what):
+    """Returns the first result that is true. A Failure counts as false."""
+    deadline, last = time.monotonic() + seconds, ""
+    while time.monotonic() < deadline:
+        try:
+            if result := attempt():
+                return result
+        except Failure as failure:
+            last = f": {failure}"
+        pause(0.5)
+    raise Failure(f"not within {seconds} s: {what}{last}")
+
+
+class Sites(nat_lab.Lab):
+    """`ports` are those of each site, by the names of their services."""
+
+    def __init__(self, grapevine, **ports):
+        if why := nat_lab.why_not():
+            raise Unavailable(why)
+        super().__init__()
+        self.grapevine, self.ports, self.nodes = grapevine, ports, {}
+        self.routers = {k: self.site(f"net{k}", kind, delay=0.005) for k, kind in ROUTERS.items()}
+        self.at = {0: self.host("relay"), **{k: router.host(f"site{k}") for k, router in self.routers.items()}}
+        for k in self.at:
+            self.start_node(k)
+        wait_for(lambda: all(len(node.answer("services")["services"]) == 3 * len(ports) for node in self.nodes.values()),
+                 30, "all services are known")
+
+    def start_node(self, k):
+        words = ["--type", f"site{k}", "--seed", self.nodes[0].ticket] if k else ["--type", "gateway", "--serve-relay"]
+        for name, port in self.ports.items() if k else ():
+            words += ["--expose", f"{name}=127.0.1.{k}:{port}", "--allow", f"{name}=m"]
+            for other in ROUTERS.keys() - {k}:
+                words += ["--forward", f"127.0.1.{other}:{port}=m.site{other}/{name}"]
+        self.nodes[k] = Node(self.grapevine, self.at[k], "--mesh", "m", *words).wait_ready()
+
+    def start(self, k, *command, **more):
+        with (self.at[k].home / "server.log").open("ab") as log:
+            return self.at[k].popen(command, **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **more})
+
+    def run(self, k, *command):
+        done = self.at[k].run(["timeout", "180", *command], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        if done.returncode != 0:
+            raise Failure(f"{command[0]} at site {k} ended with {done.returncode}: {done.stderr[-500:]}")
+        return done.stdout
+
+    def hurt(self, seconds, seed):
+        """Cuts, new addresses, a killed relay and killed nodes in turn. Returns how many faults there were."""
+        rng, end, faults = random.Random(seed), time.monotonic() + seconds, 0
+        while time.monotonic() < end:
+            k, length = rng.choice(list(ROUTERS)), rng.uniform(2, 20)
+            if faults % 4 == 0:
+                self.routers[k].cut()
+                pause(length)
+                self.routers[k].restore()
+            elif faults % 4 == 1:
+                self.routers[k].renumber()
+            else:
+                victim = 0 if faults % 4 == 2 else k
+                self.nodes[victim].process.kill()
+                self.nodes[victim].stop()
+                pause(length)
+                self.start_node(victim)
+            faults += 1
+            pause(15)
+        if ended := [node for node in self.nodes.values() if node.process.poll() is not None]:
+            raise Failure(f"a node has ended by itself: {ended[0].log.read_text()[-500:]}")
+        return faults
