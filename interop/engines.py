@@ -125,7 +125,8 @@ def etcd(grapevine, programs, _seed, _form):
 
 
 def postgres(grapevine, programs, _seed, _form):
-    folder, nobody = Path(programs[0]).parent, ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups")
+    folder, nobody = Path(programs[0]).resolve().parent, ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups")
+    os.environ.update(PGDATABASE="postgres", PGPORT="5432")
     with tempfile.TemporaryDirectory() as data, Sites(grapevine, pg=5432) as sites:
         def start(k):
             sites.start(k, *nobody, folder / "postgres", "-D", f"{data}/{k}", "-h", f"127.0.1.{k}", "-k", "", "-c", "fsync=off")

@@ -52,14 +52,16 @@ def a_path_that_drops_large_packets_is_not_used(_):
 
 
 def a_sender_on_a_thin_uplink_stays_a_member(_):
-    with nat_lab.Lab() as lab:
-        network = Network(lab, router_a="home")
-        expect_all_through(network)
-        network.edges["a"].set_link(uplink=8000)
-        pause(1)  # The case is a new transfer. A link that slows down during one is a known limit (docs/limits.md).
-        assert network.gets_through("a", "b", SECONDS), network.said("a", "b")
-        story = network.nodes["gateway"].answer("why", network.nodes["a"].name)["events"]
-        assert all(event["kind"] != "died" for event in story), story
+    """It was always thin, or has become so between two transfers. During one, nothing helps (docs/limits.md)."""
+    for at_first, idle_seconds in ("thin", 0), ("fast", 1):
+        with nat_lab.Lab() as lab:
+            network = Network(lab, router_a="home", uplink=at_first)
+            expect_all_through(network)
+            network.edges["a"].set_link(uplink=8000)
+            pause(idle_seconds)
+            assert network.gets_through("a", "b", SECONDS), network.said("a", "b")
+            story = network.nodes["gateway"].answer("why", network.nodes["a"].name)["events"]
+            assert all(event["kind"] != "died" for event in story), story
 
 
 def two_routers_that_only_masquerade_go_direct(_):

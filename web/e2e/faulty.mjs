@@ -126,3 +126,14 @@ export async function e_a_fault_before_the_first_value_is_marked({ page, open })
   await open('/charts?metric=mesh.node.cpu_used_cores&type=compute');
   await page.getByText('1 fault in this time').waitFor();
 }
+
+export async function f_a_refused_connection_is_on_the_map_with_its_reason({ page, open }) {
+  const [[gateway], [broker]] = ['mesh1.gateway', 'mesh1.broker'].map(nodesOf);
+  await ask(broker, { op: 'forwarding', expose: ['pg=1'] });
+  const { code } = await grapevine('why', `${broker.name}/pg`, '--node', gateway.name).catch((error) => error);
+  check(code === 5, `why has ended with ${code}`);
+  await open('/services');
+  const row = page.getByRole('row').filter({ hasText: /mesh1\.gateway\s*mesh1\.broker\/pg/ });
+  await row.getByText(`not allowed: no rule names ${gateway.name}`).waitFor({ timeout: LATE_MS });
+  await page.locator('.map text').getByText('mesh1.broker/pg').waitFor();
+}

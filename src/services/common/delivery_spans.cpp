@@ -74,6 +74,8 @@ void DeliverySpans::finished(const delivery::Finished& finished) {
     span.set("outcome", delivery::name(finished.ending))
         .set("handled", delivery::name(finished.handled))
         .set("attempts", static_cast<std::int64_t>(finished.attempts));
+    if (finished.ending == delivery::Ending::refused && !finished.payload.empty())
+        span.set("reason", base::as_text(finished.payload));
     if (finished.peer) {
         tracer_.describe(span, *finished.peer);
         if (const auto address = address_of_ ? address_of_(*finished.peer) : std::nullopt)

@@ -182,6 +182,7 @@ export interface ServiceCall {
   to: string;
   count: number;
   errors: number;
+  reason: string; // Of the newest failure; empty without one.
   p50_us: number;
   p99_us: number;
   since_unix_ms: number; // When the first of them ended.

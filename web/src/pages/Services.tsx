@@ -44,6 +44,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
           </span>
         ),
     },
+    { key: 'reason', minor: true, name: 'Last failure', sort: (c) => c.reason, cell: (c) => c.reason },
     { key: 'p50', minor: true, name: 'p50', number: true, sort: (c) => c.p50_us, cell: (c) => microseconds(c.p50_us) },
     { key: 'p99', minor: true, name: 'p99', number: true, sort: (c) => c.p99_us, cell: (c) => microseconds(c.p99_us) },
   ];
@@ -51,7 +52,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">
-          Services <small>traced messages</small>
+          Services <small>traced messages and connections</small>
         </h1>
         <div className="filters">
           <Choice
@@ -123,7 +124,7 @@ function ServiceMap({
               strokeWidth={wide}
               d={`M220 ${y1}C380 ${y1} 380 ${y2} 540 ${y2}`}
             >
-              <title>{`${call.from} → ${call.to}: ${perSecond(rateOf(call))}, ${call.errors} failed`}</title>
+              <title>{`${call.from} → ${call.to}: ${perSecond(rateOf(call))}, ${call.errors} failed\n${call.reason}`}</title>
             </path>
           );
         })}
