@@ -5,12 +5,13 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <cstdio>
-#include <cstdlib>
 #include <deque>
 #include <random>
 #include <string>
+#include <string_view>
 
 #include <poll.h>
 #include <unistd.h>
@@ -48,15 +49,23 @@ struct Direction {
     }
 };
 
+template <typename Number>
+Number number_of(std::string_view text) {
+    Number number = 0;
+    std::from_chars(text.begin(), text.end(), number);
+    return number;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 6 || std::atol(argv[4]) <= 0) {
+    if (argc != 6 || number_of<long>(argv[4]) <= 0) {
         std::fputs("usage: bench_link FD FD DELAY_US BITS_PER_SECOND LOSS_PER_MILLION\n", stderr);
         return 2;
     }
-    Direction there{std::atoi(argv[1]), std::atoi(argv[2]), std::chrono::microseconds(std::atol(argv[3])),
-                    std::atol(argv[4]), std::atol(argv[5]), std::minstd_rand(1)};
+    Direction there{
+        number_of<int>(argv[1]),  number_of<int>(argv[2]),  std::chrono::microseconds(number_of<long>(argv[3])),
+        number_of<long>(argv[4]), number_of<long>(argv[5]), std::minstd_rand(1)};
     Direction back{there.to, there.from, there.delay, there.rate, there.loss, std::minstd_rand(2)};
     std::array<pollfd, 3> ready{{{there.from, POLLIN, 0}, {back.from, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}}};
     while (ready[2].revents == 0) {

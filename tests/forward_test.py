@@ -41,11 +41,27 @@ def a_reset_stays_a_reset(home):
             reset(one)
             assert other.recv(3) == b"why" and is_reset(other)
         client, server = backend.pair(port)
+        client.shutdown(socket.SHUT_WR)
+        assert read_all(server) == b""
+        reset(client)
+        cli.wait_until(lambda: db.counter("forward.ended.reset") == 3, 10, "a reset after a half-close arrives")
+        client, server = backend.pair(port)
         assert carries(client, server)
         db.end(signal.SIGKILL)
         assert is_reset(server)
         mesh.start("db", "--seed", app.ticket)
         assert is_reset(client), "its peer has restarted"
+
+
+def a_whole_answer_outlasts_its_node(home):
+    backend, port = Backend(), free_address()
+    with Mesh(home) as mesh:
+        db, app = mesh.tunnel(backend, port)
+        client, server = backend.pair(port)
+        send_and_finish(server, bytes(500_000)).join()
+        cli.wait_until(lambda: app.ask("connections")["connections"][0]["bytes_received"] == 500_000, 10, "all has come")
+        db.end()
+        assert len(read_all(client)) == 500_000
 
 
 def back_pressure_reaches_the_sender_and_nobody_else(home):
@@ -98,9 +114,11 @@ def any_of_a_type_is_one_whose_backend_answers(home):
     backend, port = Backend(), free_address()
     with Mesh(home) as mesh:
         _, app = mesh.tunnel(backend, port)
-        mesh.start("db", "--expose", f"pg={free_address()}", "--allow", "pg=m")
+        broken = mesh.start("db", "--expose", f"pg={free_address()}", "--allow", "pg=m")
         mesh.start("db")
         app.await_services(2)
+        assert all(carries(*backend.pair(port)) for _ in range(20))
+        broken.proc.send_signal(signal.SIGSTOP)
         assert all(carries(*backend.pair(port)) for _ in range(20))
 
 
@@ -114,9 +132,9 @@ def new_settings_end_only_what_they_forbid(home):
         app.await_services(2)
         kept, ended = map(backend.pair, ports)
         assert carries(*kept) and carries(*ended)
-        file.write_text(exposed + 'allow = ["a=m.app"]')
+        file.write_text(exposed + f'allow = ["a=m.app", "gone=m"]\nforward = ["{ports[0]}=m.db/a"]')
         db.proc.send_signal(signal.SIGHUP)
-        assert all(map(is_reset, ended)) and carries(*kept)
+        assert all(map(is_reset, ended)) and carries(*kept) and "in use" in db.errors()
         (row,) = db.ask("connections")["connections"]
         assert (row["peer"], row["bytes_received"], row["path"][:10]) == (app.name, 2, "127.0.0.1:"), row
         app.ask("forward", ports[0], "--remove")
@@ -151,6 +169,13 @@ def dial_joins_stdin_and_stdout(home):
             assert dial.line() == "hello"
             reset(server)
             assert dial.proc.wait(20) == 1 and "reset" in dial.errors()
+        with cli.Program(home, "dial", "m.db/pg", "--node", app.name) as dial, backend.accept() as server:
+            server.sendall(b"the first half\n")
+            dial.line()
+            dial.proc.send_signal(signal.SIGSTOP)
+            app.end(signal.SIGKILL)
+            mesh.start("app")
+            assert dial.end(signal.SIGCONT) == 1 and "restarted" in dial.errors()
 
 
 def without_descriptors_only_new_connections_fail(home):
@@ -188,7 +213,7 @@ def many_at_once_leave_nothing_behind(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([each_direction_ends_by_itself, a_reset_stays_a_reset,
+    sys.exit(cli.main([each_direction_ends_by_itself, a_reset_stays_a_reset, a_whole_answer_outlasts_its_node,
                        back_pressure_reaches_the_sender_and_nobody_else, each_failure_is_a_reset_with_its_reason,
                        any_of_a_type_is_one_whose_backend_answers, new_settings_end_only_what_they_forbid,
                        a_backend_learns_who_calls_until_that_one_is_revoked, dial_joins_stdin_and_stdout,

@@ -20,8 +20,8 @@
 namespace grapevine {
 
 /// TCP and Unix connections of unchanged programs, carried through the mesh (docs/forwarding.md). An address is "PORT"
-/// (at 127.0.0.1), "HOST:PORT" or "/PATH". Each connection takes one file descriptor, and the library does not raise the
-/// limit of its process.
+/// (at 127.0.0.1), "HOST:PORT" or "/PATH". Each connection takes one file descriptor, and the library does not raise
+/// the limit of its process.
 struct ForwardingOptions {
     std::vector<std::string> expose{};  ///< "pg=127.0.0.1:5432": offers the service `pg`, with this backend.
     /// "pg=mesh1.app": who may use it, as an id, "mesh.type" or "mesh". Nobody else may.
@@ -102,8 +102,8 @@ struct NodeOptions {
     /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
     /// message within the last ten seconds.
     std::vector<std::string> open{};
-    /// For so long an open stream waits for a peer that does not answer, also if the mesh has declared it dead: 0 to 24 h.
-    /// The shorter setting of its two ends counts.
+    /// For so long an open stream waits for a peer that does not answer, also if the mesh has declared it dead: 0 to 24
+    /// h. The shorter setting of its two ends counts.
     std::chrono::milliseconds stream_outage{60000};
     /// What all open streams may hold of unread and unacknowledged data, in MiB; at least 1. Windows shrink as it fills
     /// (docs/delivery.md).
@@ -408,8 +408,8 @@ public:
     /// are refused. A handler that throws has failed the message.
     ///
     /// A name such as "/pg" offers the service `pg` ([a-z0-9][a-z0-9-]{0,62}; 256 characters for all of a node's). The
-    /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other handler.
-    /// Everybody who can send to this node can call it: check Incoming::caller.
+    /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other
+    /// handler. Everybody who can send to this node can call it: check Incoming::caller.
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options = {});
     /// Publishes up to 1 MiB to every node of the mesh: each that is connected now gets it once, or is told that it
     /// missed it (docs/delivery.md). This node keeps it for the others for 60 s. Errors, of which nothing else comes:
@@ -434,8 +434,8 @@ public:
                        std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
     /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" is as for serve().
     Status serve_streams(const std::string& name, StreamHandler handler);
-    /// Replaces NodeOptions::forwarding. Open connections go on if the new rules permit them. Errors leave everything as
-    /// it was: invalid (a rule), and those of an address that cannot be listened at.
+    /// Replaces NodeOptions::forwarding. Open connections go on if the new rules permit them. After an invalid rule,
+    /// nothing has changed. After the error of an address that cannot be listened at, all other rules hold.
     Status set_forwarding(const ForwardingOptions& options);
 
 private:

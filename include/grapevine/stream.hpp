@@ -21,13 +21,14 @@ class MeshPart;
 /// belongs to the loop's thread, as its node does (loop.hpp).
 class ByteStream {
 public:
-    /// Takes what the send buffer has room for (at first 80 KiB) and returns how much; on_room follows if that was less than
-    /// given. An error: the stream is over, was finished here, or its peer takes no more.
+    /// Takes what the send buffer has room for (at first 80 KiB) and returns how much; on_room follows if that was less
+    /// than given. An error: the stream is over, was finished here, or its peer takes no more.
     Result<std::size_t> write(std::span<const std::uint8_t> data);
     /// Nothing more will be written; the other direction goes on.
     Status finish();
-    /// Stops the peer by flow control: what is in flight still comes, at most one window (64 KiB, or up to 16 MiB on a fast and long
-    /// path). resume() lets it go on. A listener that cannot keep up with on_data pauses; nothing else bounds what comes.
+    /// Stops the peer by flow control: what is in flight still comes, at most one window (64 KiB, or up to 16 MiB on a
+    /// fast and long path). resume() lets it go on. A listener that cannot keep up with on_data pauses; nothing else
+    /// bounds what comes.
     void pause();
     void resume();
     /// Gives both directions up; what was not delivered yet may be lost. The peer is told the code.

@@ -1,7 +1,8 @@
 #pragma once
 
 // Token buckets that limit how many frames of each class a peer may send. They apply to members, visitors and outsiders
-// alike. The caller asks before it decodes a frame. Messages and streams have no rate: their windows make the sender wait.
+// alike. The caller asks before it decodes a frame. Messages and streams have no rate: their windows make the sender
+// wait.
 //
 // Rules
 //  1. A frame over its limit is refused before any work is done for it, and counted by class.

@@ -64,8 +64,7 @@ void NodeReload::run(Node& node, io::Log& log) {
         return;
     }
     if (const Status set = node.set_forwarding(fresh->forwarding()); !set)
-        log.write(io::LogLevel::error, kSite, "%s; all rules of forwarding from before still count",
-                  set.error().message.c_str());
+        log.write(io::LogLevel::error, kSite, "%s", set.error().message.c_str());
     configure_log(log, *fresh);
     log.write(io::LogLevel::info, kSite, "settings read again");
     name_the_rest(*fresh, log);

@@ -129,9 +129,7 @@ public:
     [[nodiscard]] bool serves_relay() const { return relays_->serves(); }
     void set_relay_fault(RelayFault fault) { relays_->set_fault(fault); }
     // Whether it is in its mesh.
-    [[nodiscard]] stack::JoinState join_state() const {
-        return stack_->has_neighbor() ? stack::JoinState::joined : mesh_health_.join_state();
-    }
+    [[nodiscard]] stack::JoinState join_state() const { return mesh_health_.join_state(*stack_); }
 
 private:
     struct Socket {

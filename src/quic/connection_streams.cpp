@@ -2,7 +2,8 @@
 //
 // Flow control: the peer gets credit for what the application has consumed, for no more. A stream that is over stays in
 // the table until its data is consumed, and only then may the peer open another in its place, so that short streams
-// cannot outrun the application either. Isolated streams (Endpoint::isolate) count against the endpoint's budget instead.
+// cannot outrun the application either. Isolated streams (Endpoint::isolate) count against the endpoint's budget
+// instead.
 
 #include <algorithm>
 

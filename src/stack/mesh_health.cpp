@@ -65,6 +65,13 @@ std::string advice_for(SeedState state) {
     }
 }
 
+std::string advice_for_silence(const HealthBoard& board) {
+    for (const telemetry::HealthIssue& issue : board.issues())
+        if (issue.code == HealthCode::relay_unreachable)
+            return "; if it runs, a firewall may drop UDP on the way; and " + issue.text;
+    return kNewTicket;
+}
+
 void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<HealthCode> except = {}) {
     for (const auto& [state, code] : kSeedCodes)
         if (code != except) board.clear(code, id.hex());
@@ -94,6 +101,11 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     }
     if (!alone_since_) alone_since_ = now;
     judge_alone(stack.seeds(now), stack, board, now);
+}
+
+JoinState MeshHealth::join_state(const Stack& stack) const {
+    if (stack.has_neighbor()) return JoinState::joined;
+    return join_state_ == JoinState::joined ? JoinState::joining : join_state_;
 }
 
 void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimePoint now) {
@@ -198,7 +210,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
                     ? ": if they still run, this host is cut off from them, as by a firewall; it goes on trying: "
                     : ", and it goes on trying: ";
         text += troubles_of(seeds);
-        if (!is_cut_off && std::ranges::any_of(seeds, is_silent)) text += kNewTicket;
+        if (!is_cut_off && std::ranges::any_of(seeds, is_silent)) text += advice_for_silence(board);
         board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
         return;
     }

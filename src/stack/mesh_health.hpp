@@ -52,6 +52,8 @@ public:
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     // As of the last look.
     [[nodiscard]] JoinState join_state() const { return join_state_; }
+    // The same, corrected by whether the node has a neighbour now.
+    [[nodiscard]] JoinState join_state(const Stack& stack) const;
 
 private:
     bool judge_duplicate_key(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);

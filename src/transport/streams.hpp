@@ -52,8 +52,8 @@ public:
     virtual void on_streams_available(quic::ConnectionRef /*connection*/) {}
     // Any session has ended, whoever dialled it. on_closed() follows for each of its streams.
     virtual void on_session_ended(quic::ConnectionRef /*connection*/) {}
-    // A session that we dialled has fallen silent. on_closed() follows for each of its streams that is not isolated, and then
-    // on_session_down(). The same connection may come up again.
+    // A session that we dialled has fallen silent. on_closed() follows for each of its streams that is not isolated,
+    // and then on_session_down(). The same connection may come up again.
     virtual void on_session_parked(quic::ConnectionRef /*connection*/) {}
 
     // A peer has opened a stream. on_data() follows, and begins with the tag. False refuses the stream.

@@ -29,8 +29,8 @@ struct ServiceName {
 };
 ServiceName split_service(std::string_view name);
 
-// The entry of `handlers` that takes what was sent to this name: that of "/service" if it names one, or else that of the
-// name itself, or else that of the empty name.
+// The entry of `handlers` that takes what was sent to this name: that of "/service" if it names one, or else that of
+// the name itself, or else that of the empty name.
 template <typename Map>
 auto find_handler(Map& handlers, std::string_view name) {
     if (const std::size_t slash = name.find('/'); slash != std::string_view::npos)

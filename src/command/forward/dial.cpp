@@ -1,5 +1,6 @@
 // `grapevine dial`, and `grapevine why` of a service, which dials it and hangs up.
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <thread>
@@ -26,27 +27,29 @@ base::Result<Reply> dial_service(const cli::Parsed& parsed, base::Result<Respond
         boost::json::serialize(boost::json::object{{"op", "dial"}, {"name", cli::json_text(parsed.positionals[0])}}));
 }
 
-// Until the end of `from`. False: it could not be read, or `to` not written.
-bool copy_all(int from, int to) {
+// Until `from` ends, or `to` fails. Returns the error of `from`, or 0.
+int copy_all(int from, int to) {
     std::array<char, 65536> buffer;
     for (;;) {
         pollfd ready{from, POLLIN, 0};  // Whoever shares it may have made it non-blocking.
         ::poll(&ready, 1, -1);
         const ssize_t got = ::read(from, buffer.data(), buffer.size());
         if (got < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-        if (got <= 0) return got == 0;
-        if (!cli::write_all(to, {buffer.data(), static_cast<std::size_t>(got)})) return false;
+        if (got <= 0) return got == 0 ? 0 : errno;
+        if (!cli::write_all(to, {buffer.data(), static_cast<std::size_t>(got)})) return 0;
     }
 }
 
-// A Unix socket has no reset, so the node is asked how the connection has ended.
-int exit_code_of(const cli::Parsed& parsed, std::uint64_t number) {
-    const auto reply = ask(connect_node(parsed), R"({"op":"connections"})");
-    if (!reply) return cli::fail_with({base::ErrorCode::failed, parsed.positionals[0] + ": the node has ended"});
-    for (const boost::json::object* row : objects_in(reply->value, "failures"))
-        if (number_in(*row, "number") == number)
-            return cli::fail_with({base::ErrorCode::failed, parsed.positionals[0] + ": " + text_in(*row, "reason")});
-    return 0;
+// A Unix socket has no reset, so the node is asked how the connection has ended. Nobody ends the input of a terminal.
+int await_end(const cli::Parsed& parsed, std::uint64_t number) {
+    const std::string request = boost::json::serialize(boost::json::object{{"op", "dialled"}, {"number", number}});
+    for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, 500)) {
+        const auto reply = ask(connect_node(parsed), request);
+        if (!reply)
+            return cli::fail_with({base::ErrorCode::failed, parsed.positionals[0] + ": " + reply.error().message});
+        if (!flag_in(reply->value, "open") || ::isatty(STDIN_FILENO) != 0) return 0;
+        ::poll(nullptr, 0, pause_ms);
+    }
 }
 
 int run_dial(const cli::Parsed& parsed) {
@@ -57,15 +60,14 @@ int run_dial(const cli::Parsed& parsed) {
     ::fcntl(socket, F_SETFL, 0);
     // Each direction may block while the other goes on. The process ends without waiting for its input.
     std::thread([input = ::dup(socket)] {
-        copy_all(STDIN_FILENO, input);
+        if (const int error = copy_all(STDIN_FILENO, input); error != 0)
+            ::_exit(cli::fail_with({base::ErrorCode::failed, "standard input: " + io::errno_text(error)}));
         ::shutdown(input, SHUT_WR);
     }).detach();
-    if (print(node->socket.rest()) == 0 && copy_all(socket, STDOUT_FILENO)) {
-        ::dup2(io::Fd(::open("/dev/null", O_WRONLY | O_CLOEXEC)).get(), STDOUT_FILENO);  // Its reader sees the end.
-        pollfd both_ended{socket, 0, 0};
-        if (::isatty(STDIN_FILENO) == 0) ::poll(&both_ended, 1, -1);
-    }
-    return exit_code_of(parsed, number_in(opened->value, "number"));
+    if (print(node->socket.rest()) == 0) copy_all(socket, STDOUT_FILENO);
+    if (const int lost = cli::closing_code(0); lost != 0) return lost;
+    ::dup2(io::Fd(::open("/dev/null", O_WRONLY | O_CLOEXEC)).get(), STDOUT_FILENO);  // Its reader sees the end.
+    return await_end(parsed, number_in(opened->value, "number"));
 }
 
 }  // namespace

@@ -144,6 +144,10 @@ ControlRequest decode_dial(RequestReader& in) {
     return out;
 }
 
+ControlRequest decode_dialled(RequestReader& in) {
+    return DialledRequest{in.number("number", {0, UINT64_MAX}, 0)};
+}
+
 struct Operation {
     std::string_view name;
     ControlRequest (*decode)(RequestReader& in);
@@ -172,6 +176,7 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"forwarding", decode_forwarding},
                                                        {"connections", plain<ConnectionsRequest>},
                                                        {"dial", decode_dial},
+                                                       {"dialled", decode_dialled},
                                                        {"stop", plain<StopRequest>}});
 
 }  // namespace

@@ -94,6 +94,9 @@ struct ForwardingRequest {  // At most one of the three.
     std::optional<StreamAddr> remove_forward;
 };
 struct ConnectionsRequest {};
+struct DialledRequest {
+    std::uint64_t number = 0;
+};
 struct DialRequest {
     std::string name;
 };
@@ -102,7 +105,7 @@ using ControlRequest =
     std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest, LogLevelRequest,
                  DeliverRequest, PublishRequest, ResolveRequest, CacheRequest, WhyRequest, AdmissionRequest,
                  AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest, HealthRequest,
-                 NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest>;
+                 NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest, DialledRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

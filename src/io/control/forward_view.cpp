@@ -1,5 +1,6 @@
 #include "io/control/forward_view.hpp"
 
+#include <algorithm>
 #include <map>
 
 #include <boost/json/serialize.hpp>
@@ -85,6 +86,16 @@ std::string encode_dialled(const Host& host, const ForwardedRow& row) {
     json::object answer = ConnectionObjects(host)(row);
     answer["ok"] = true;
     return json::serialize(answer);
+}
+
+std::string encode_dial_state(const Forwarder& forwarder, std::uint64_t number) {
+    if (std::ranges::count(forwarder.connections(), number, &ForwardedRow::number) > 0)
+        return R"({"ok":true,"open":true})";
+    const auto ended = std::ranges::find(forwarder.dials(), number, &ForwardedRow::number);
+    if (ended == forwarder.dials().end())
+        return encode_control_error({base::ErrorCode::failed, "the node has restarted, or has forgotten how it ended"});
+    return ended->end == ForwardEnd::finished ? R"({"ok":true,"open":false})"
+                                              : encode_control_error({base::ErrorCode::failed, ended->reason});
 }
 
 }  // namespace grapevine::io

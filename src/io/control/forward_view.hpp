@@ -1,6 +1,6 @@
 #pragma once
 
-// Forwarding as JSON: the answers to `forwarding`, `connections` and `dial` of docs/control-socket.md.
+// The answers to `forwarding`, `connections`, `dial` and `dialled` of docs/control-socket.md.
 
 #include <string>
 
@@ -13,5 +13,6 @@ namespace grapevine::io {
 std::string change_forwarding(Host& host, const ForwardingRequest& request);
 std::string encode_connections(Host& host);
 std::string encode_dialled(const Host& host, const ForwardedRow& row);
+std::string encode_dial_state(const Forwarder& forwarder, std::uint64_t number);
 
 }  // namespace grapevine::io

@@ -82,6 +82,9 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                    [&](const ForwardingRequest& wanted) { server_->answer(client, change_forwarding(host_, wanted)); },
                    [&](const ConnectionsRequest&) { server_->answer(client, encode_connections(host_)); },
                    [&](const DialRequest& wanted) { host_.forwarder().dial(wanted.name, server_->detach(client)); },
+                   [&](const DialledRequest& wanted) {
+                       server_->answer(client, encode_dial_state(host_.forwarder(), wanted.number));
+                   },
                    [&](const StopRequest&) {
                        server_->answer(client, R"({"ok":true,"stopping":true})");
                        stop_();

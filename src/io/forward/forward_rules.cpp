@@ -35,13 +35,13 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     const auto [service, who] = halves_of(text, text.find('='));
     const auto rule = rules.exposed.find(service);
     if (who.empty()) return base::invalid("must be SERVICE=WHO, as in pg=mesh1.app");
-    if (rule == rules.exposed.end()) return base::invalid("no such service is exposed");
     const auto id = base::EndpointId::parse(who);
     const auto parts = wire::split_name(who);
     if (parts && !parts->digits.empty())
         return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
     if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
-    rule->second.allowed.push_back(id ? id->hex() : who);
+    // No error otherwise: whoever deletes only the service from the settings wants it gone.
+    if (rule != rules.exposed.end()) rule->second.allowed.push_back(id ? id->hex() : who);
     return {};
 }
 

@@ -33,7 +33,7 @@ TEST(ForwardRules, NobodyIsAllowedUnlessNamed) {
 
 TEST(ForwardRules, AnErrorNamesTheValueAndItsRule) {
     const auto error = [](const ForwardTexts& texts) { return parse_forward_rules(texts).error().message; };
-    EXPECT_EQ(error({.allow = {"pg=m"}}), "allow 'pg=m': no such service is exposed");
+    EXPECT_EQ(error({.proxy_protocol = {"pg"}}), "proxy-protocol 'pg': no such service is exposed");
     EXPECT_EQ(error({.expose = {"pg=1", "pg=2"}}), "expose 'pg=2': the service is given twice");
     EXPECT_NE(error({.expose = {"pg=1"}, .allow = {"pg=m.app.239dc9"}}).find("whole id"), std::string::npos);
     for (const char* wrong :

@@ -11,31 +11,54 @@
 #include "io/host.hpp"
 #include "stack/services.hpp"
 #include "telemetry/catalogue.hpp"
+#include "telemetry/health_codes.hpp"
 
 namespace grapevine::io {
 namespace {
 
 // With these, the refusals of a forwarder begin.
 constexpr std::string_view kNotAllowed = "not allowed", kBackendRefuses = "the backend refuses";
+constexpr const char* kTooMuchUnread = "too much data of earlier connections is unread";
+
+// What a node without a neighbour knows of others is worth nothing. Empty: it has one, or misses none.
+std::string own_trouble(const Host& host) {
+    if (host.stack().has_neighbor() || host.join_state() == stack::JoinState::first) return {};
+    for (const telemetry::HealthIssue& issue : host.health().issues())
+        if (telemetry::severity(issue.code) == telemetry::Severity::critical) return issue.text;
+    return "this node has no neighbour; see grapevine health";
+}
 
 std::pair<ForwardEnd, std::string> cause_of_failure(const Host& host, const delivery::Finished& finished) {
     using enum delivery::Ending;
     const std::string said = base::printable(base::as_text(finished.payload), wire::kOutcomeTextMax);
     const std::string why = why_not_delivered(host, finished);
     const std::string more = why.empty() ? "" : ": " + why;
+    if (const std::string own = own_trouble(host); said.empty() && !own.empty())
+        return {ForwardEnd::no_path, "no path: " + own};
+    if (finished.ending == deadline && finished.attempts > 0)
+        return {ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": it has not accepted in time"};
     switch (finished.ending) {
         case unknown_mesh: return {ForwardEnd::not_offered, "nobody offers it: its mesh is not known"};
-        case no_such_node: return {ForwardEnd::not_offered, "nobody offers it" + more};
+        case no_such_node: {
+            const bool is_gone = host.stack().why(finished.name, host.now()).acquaintance == stack::Acquaintance::gone;
+            return {ForwardEnd::not_offered, "nobody offers it" + (is_gone ? more : "; see grapevine services")};
+        }
         case ambiguous: return {ForwardEnd::not_offered, "its name fits several nodes"};
         case peer_busy: return {ForwardEnd::exhausted, "one of the two nodes has too many streams"};
         case handler_failed: return {ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + said};
         case refused:
             if (said == delivery::kNoHandler) return {ForwardEnd::not_offered, "nobody offers it"};
+            if (said == kTooMuchUnread) return {ForwardEnd::exhausted, said};
             if (said.starts_with(kBackendRefuses)) return {ForwardEnd::backend_refused, said};
             return {ForwardEnd::not_allowed,
                     said.empty() ? "not allowed: its mesh or its handler refuses this node" : said};
         default: return {ForwardEnd::no_path, "no path" + (why.empty() ? ": no answer came" : more)};
     }
+}
+
+void remember(std::list<ForwardedRow>& rows, ForwardedRow row) {
+    if (rows.size() == Forwarder::kFailuresKept) rows.pop_front();
+    rows.push_back(std::move(row));
 }
 
 // The socket is empty, and takes a line.
@@ -68,6 +91,8 @@ bool Forwarder::on_event(stack::Event& event) {
         const auto found = connections_.find(std::visit([](const auto& e) { return e.stream; }, *bytes));
         if (found == connections_.end() || !found->second.tunnel) return false;
         found->second.tunnel->on_event(*bytes);
+        if (std::holds_alternative<stack::StreamOver>(*bytes))
+            unread_ += found->second.unread = found->second.tunnel->waiting();
         return true;
     }
     if (const auto* finished = stack::report_in<delivery::Finished>(event)) {
@@ -91,8 +116,16 @@ void Forwarder::open(std::optional<StreamAddr> listener, const std::string& name
     Connection connection{{++numbers_, stack::StreamSide::ours, name, from, host_.now()}, listener};
     if (!client) return record(connection, ForwardEnd::exhausted, client.error().message);
     connection.client = std::move(*client);
+    if (unread_ >= unread_max_) return record(connection, ForwardEnd::exhausted, kTooMuchUnread);
+    submit(std::move(connection));
+}
+
+void Forwarder::submit(Connection connection) {
+    const std::optional<StreamAddr> listener = connection.listener;
+    const std::string& name = connection.row.name;
+    const base::Duration left = connection.row.began + delivery::kDeadlineDefault - host_.now();
     const auto message =
-        host_.stack().services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {}}, host_.now());
+        host_.stack().services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {left}}, host_.now());
     host_.touch();
     if (!message) return record(connection, ForwardEnd::exhausted, delivery_error(message.error(), name).message);
     connections_.emplace(services::ByteStreams::ref_of(message->sequence), std::move(connection));
@@ -106,6 +139,10 @@ void Forwarder::on_opened(const stack::ByteStreamRef& stream, const delivery::Fi
         --listening.opening;
         listening.socket->resume();
     }
+    // Nothing of the client's was sent, so it does no harm if a backend has seen the connection.
+    if (finished.ending == delivery::Ending::in_doubt &&
+        host_.now() < connection.row.began + delivery::kDeadlineDefault)
+        return submit(std::move(connections_.extract(stream).mapped()));
     if (finished.peer) connection.row.peer = stack::Caller{*finished.peer};
     if (finished.ending != delivery::Ending::acknowledged) {
         const auto [how, reason] = cause_of_failure(host_, finished);
@@ -124,6 +161,7 @@ void Forwarder::on_call(const delivery::Handle& call, const ExposeRule& rule) {
         return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": no rule names " + caller.name());
     if (call.kind != delivery::MessageKind::stream)
         return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": it takes streams only");
+    if (unread_ >= unread_max_) return end(stream, ForwardEnd::exhausted, kTooMuchUnread);
     connection.dial = std::make_unique<BackendDial>(
         host_.runtime(), rule.backend,
         [this, stream](base::Result<Fd> socket) { on_backend(stream, std::move(socket)); });
@@ -150,6 +188,7 @@ void Forwarder::join(const stack::ByteStreamRef& stream, Fd socket, base::Bytes 
 
 void Forwarder::end(stack::ByteStreamRef stream, ForwardEnd how, const std::string& reason) {
     Connection connection = std::move(connections_.extract(stream).mapped());
+    unread_ -= connection.unread;
     stack::Services& services = *host_.stack().services();
     if (!connection.tunnel && stream.side == stack::StreamSide::ours)
         services.delivery.cancel({stream.value}, host_.now());
@@ -167,15 +206,15 @@ void Forwarder::record(const Connection& connection, ForwardEnd how, const std::
     row.reason = reason;
     ++ended_[static_cast<std::size_t>(how)];
     if (recorder_ != nullptr) record_span(*recorder_, row, host_.now() - row.began);
+    const bool is_ours = row.side == stack::StreamSide::ours;
+    if (is_ours && !connection.listener) remember(dials_, row);
     if (how == ForwardEnd::finished) return;
     if (connection.client.valid() && !connection.listener) tell_dialler(connection.client, row);
-    const bool is_ours = row.side == stack::StreamSide::ours;
     const std::string route =
         is_ours ? row.local + " to " + row.name : row.peer->name() + " to " + row.name + " at " + row.local;
     host_.runtime().log().write(how == ForwardEnd::reset ? LogLevel::info : LogLevel::warn, "io.forward", "%s: %s",
                                 route.c_str(), reason.c_str());
-    if (failures_.size() == kFailuresKept) failures_.pop_front();
-    failures_.push_back(std::move(row));
+    remember(failures_, std::move(row));
 }
 
 ForwardedRow Forwarder::row_of(const Connection& connection) {

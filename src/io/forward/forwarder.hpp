@@ -6,12 +6,14 @@
 // Rules
 //  1. A stream is accepted only if a rule names its caller, and once its backend has accepted. Otherwise it is refused
 //     with the reason, and the caller's node tries another instance.
-//  2. New rules take effect as a whole or not at all. They end the connections that they no longer permit, and no others.
+//  2. New rules end the connections that they no longer permit, and no others. A forward whose address is in use is
+//     left out, and does not keep the others from taking effect: one of them may withdraw access.
 //  3. Rules that commands add are kept beside those of the settings, and win over them.
 //  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
 //     among the last kFailuresKept.
 //
-// The streams of the node limit the connections (services/delivery/byte_streams.hpp).
+// The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
+// outlast its stream, with data that its program has not read. While these hold `unread_max` bytes, new ones fail.
 
 #include <array>
 #include <list>
@@ -50,7 +52,8 @@ public:
     static constexpr std::size_t kOpeningMax = 512;
 
     // Both outlive this; `recorder` may be null.
-    Forwarder(Host& host, telemetry::Recorder* recorder) : host_(host), recorder_(recorder) {}
+    Forwarder(Host& host, telemetry::Recorder* recorder, std::uint64_t unread_max)
+        : host_(host), recorder_(recorder), unread_max_(unread_max) {}
 
     // Replaces the rules of the settings. Errors: an address cannot be listened at, a backend is a forward, the
     // application serves the service itself, or there are too many.
@@ -63,7 +66,8 @@ public:
     // Sentences about a rule that may not do what its author expects.
     [[nodiscard]] std::vector<std::string> warnings(const std::string& service, const ExposeRule& rule) const;
 
-    // For a client of the control socket. It is sent one line, which says whether the stream is open, and then its bytes.
+    // For a client of the control socket. It is sent one line, which says whether the stream is open, and then its
+    // bytes.
     void dial(const std::string& name, Fd socket);
 
     // True: it was for the forwarder, and for nobody else.
@@ -71,6 +75,8 @@ public:
 
     [[nodiscard]] std::vector<ForwardedRow> connections() const;
     [[nodiscard]] const std::list<ForwardedRow>& failures() const { return failures_; }
+    // The last ones that have ended, well or not.
+    [[nodiscard]] const std::list<ForwardedRow>& dials() const { return dials_; }
     void add_counters(std::vector<stack::NamedCounter>& counters) const;
 
 private:
@@ -80,6 +86,7 @@ private:
         Fd client{};                          // Of ours, until its stream is open.
         std::unique_ptr<BackendDial> dial{};  // Of theirs, likewise.
         std::unique_ptr<Tunnel> tunnel{};
+        std::size_t unread = 0;  // When its stream ended.
         ConnectionRoom room{2};
     };
     struct Listening {
@@ -90,13 +97,14 @@ private:
     // forwarder_rules.cpp
     base::Status apply(ForwardRules configured, ForwardRules added);
     [[nodiscard]] base::Status check(const ForwardRules& rules) const;
-    base::Status listen(const ForwardRules& rules);
+    base::Status listen();
     void offer(const ForwardRules& rules);
     [[nodiscard]] const ExposeRule* rule_for(std::string_view name) const;
     [[nodiscard]] bool is_permitted(const Connection& connection) const;
 
     void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<Fd> client,
               const std::string& from);
+    void submit(Connection connection);
     void on_opened(const stack::ByteStreamRef& stream, const delivery::Finished& finished);
     void on_call(const delivery::Handle& call, const ExposeRule& rule);
     void on_backend(const stack::ByteStreamRef& stream, base::Result<Fd> socket);
@@ -108,11 +116,12 @@ private:
 
     Host& host_;
     telemetry::Recorder* recorder_;
+    std::uint64_t unread_max_, unread_ = 0;
     ForwardRules configured_, added_, rules_;  // The last is the two together.
     std::map<StreamAddr, Listening> listeners_;
     std::map<stack::ByteStreamRef, Connection> connections_;
-    std::list<ForwardedRow> failures_;
-    std::uint64_t numbers_ = 0;
+    std::list<ForwardedRow> failures_, dials_;
+    std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // So that those of the next start are others.
     std::array<std::uint64_t, kForwardEnds.size()> ended_{};
 };
 

@@ -38,7 +38,6 @@ base::Status Forwarder::remove_forward(const StreamAddr& listen) {
 base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
     ForwardRules rules = overlaid(added, configured);
     if (auto ready = check(rules); !ready) return ready;
-    if (auto ready = listen(rules); !ready) return ready;
     offer(rules);
     configured_ = std::move(configured);
     added_ = std::move(added);
@@ -46,7 +45,7 @@ base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
     for (auto it = connections_.begin(); it != connections_.end();)
         if (const auto& [stream, connection] = *it++; !is_permitted(connection))
             end(stream, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
-    return {};
+    return listen();
 }
 
 base::Status Forwarder::check(const ForwardRules& rules) const {
@@ -56,27 +55,30 @@ base::Status Forwarder::check(const ForwardRules& rules) const {
         if (std::ranges::count(offered, service) > 0)
             return base::fail("expose '" + service + "': the application serves it itself");
         if (rules.forwards.contains(rule.backend))
-            return base::invalid("expose '" + service + "': " + rule.backend.text() +
-                                 " is a forward, which could lead back here");
+            return base::invalid(rule.backend.text() + ": cannot be both a forward and the backend of '" + service +
+                                 "'");
         offered.push_back(service);
     }
     return wire::check_services(offered);
 }
 
-base::Status Forwarder::listen(const ForwardRules& rules) {
-    std::map<StreamAddr, Listening> fresh;
-    for (const auto& [addr, name] : rules.forwards) {
+base::Status Forwarder::listen() {
+    std::erase_if(listeners_, [this](const auto& listener) { return !rules_.forwards.contains(listener.first); });
+    std::optional<base::Error> error;
+    for (const auto& [addr, name] : rules_.forwards) {
         if (listeners_.contains(addr)) continue;
         auto socket = ForwardListener::open(host_.runtime(), addr,
                                             [this, at = addr](base::Result<Fd> client, const std::string& from) {
                                                 open(at, rules_.forwards.at(at), std::move(client), from);
                                             });
-        if (!socket) return tl::unexpected(socket.error());
-        fresh[addr].socket = std::move(*socket);
+        if (socket)
+            listeners_[addr].socket = std::move(*socket);
+        else
+            error = {socket.error().code, (error ? error->message + "; " : "") + socket.error().message};
     }
-    std::erase_if(listeners_, [&](const auto& listener) { return !rules.forwards.contains(listener.first); });
-    listeners_.merge(fresh);
-    return {};
+    for (ForwardRules* rules : {&configured_, &added_, &rules_})
+        std::erase_if(rules->forwards, [this](const auto& rule) { return !listeners_.contains(rule.first); });
+    return error ? base::Status(tl::unexpected(*error)) : base::Status();
 }
 
 void Forwarder::offer(const ForwardRules& rules) {
@@ -105,7 +107,8 @@ std::vector<std::string> Forwarder::warnings(const std::string& service, const E
             out.push_back(service + ": the mesh is open, so anybody can call itself " + who +
                           "; allow ids, or close the mesh");
         else if (who.substr(0, who.find('.')) != self.mesh)
-            out.push_back(service + ": any visitor of this mesh can call itself " + who + "; allow ids instead");
+            out.push_back(service + ": '" + who + "' names another mesh, which any visitor can claim; allow " +
+                          self.mesh + ".TYPE, or ids with all 64 digits");
     }
     return out;
 }

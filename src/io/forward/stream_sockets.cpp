@@ -7,6 +7,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -90,6 +91,13 @@ void remove_if_stale(const std::string& path) {
 
 }  // namespace
 
+int take_error(const Fd& socket) {
+    int error = 0;
+    socklen_t length = sizeof error;
+    ::getsockopt(socket.get(), SOL_SOCKET, SO_ERROR, &error, &length);
+    return error;
+}
+
 void close_in_order(Fd socket) {
     set_socket_option(socket, SOL_SOCKET, SO_LINGER, linger{0, 0});
 }
@@ -159,7 +167,8 @@ void ForwardListener::accept() {
 BackendDial::BackendDial(Runtime& runtime, const StreamAddr& backend, Done done)
     : runtime_(runtime), done_(std::move(done)) {
     const base::TimePoint deadline = runtime.now() + kBackendDialMax;
-    timeout_ = runtime.at(deadline, {}, [this] { finish(base::fail(errno_text(ETIMEDOUT))); });
+    timeout_ = runtime.at(
+        deadline, {}, [this] { finish(base::fail(left_.empty() ? "no name server answers" : errno_text(ETIMEDOUT))); });
     if (const auto ip = base::SocketAddr::parse(backend.text()); ip || backend.is_unix()) {
         left_ = {ip ? to_native(*ip) : unix_addr(backend.host)};
         next_ = runtime.defer([this] { connect(); });
@@ -198,10 +207,8 @@ void BackendDial::connect() {
     watch_ = *watch;
     runtime_.pause_reading(watch_);
     runtime_.when_writable(watch_, [this] {
-        int error = 0;
-        socklen_t length = sizeof error;
-        ::getsockopt(socket_.get(), SOL_SOCKET, SO_ERROR, &error, &length);
-        on_result(error);
+        int unread = 0;  // A backend that has said something was connected, even if it has hung up since.
+        on_result(::ioctl(socket_.get(), FIONREAD, &unread) == 0 && unread > 0 ? 0 : take_error(socket_));
     });
 }
 

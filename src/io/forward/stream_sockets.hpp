@@ -24,6 +24,8 @@ inline constexpr int kDescriptorsKept = 32;
 inline constexpr base::Duration kBackendDialMax = std::chrono::seconds(4);
 
 void close_in_order(Fd socket);
+// The error that is pending, or 0. It is reported only once.
+int take_error(const Fd& socket);
 
 class ForwardListener {
 public:

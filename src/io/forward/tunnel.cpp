@@ -57,7 +57,9 @@ void Tunnel::on_event(stack::ByteStreamEvent& event) {
         if (!waits) write_socket();
     } else if (const auto* over = std::get_if<stack::StreamOver>(&event)) {
         is_stream_over_ = true;
-        over->ending == stack::StreamEnding::finished ? write_socket() : end(reason_of(*over));
+        if (over->ending != stack::StreamEnding::finished) ending_ = reason_of(*over);
+        const bool is_whole = ending_.empty() || (has_peer_finished_ && over->ending == stack::StreamEnding::leaving);
+        is_whole ? write_socket() : end(ending_);
     } else if (!has_read_all_) {
         runtime_.resume_reading(watch_);
         write_stream(std::exchange(to_stream_, {}));
@@ -74,10 +76,24 @@ void Tunnel::read_socket() {
     const int error = got < 0 ? errno : error_;
     if (error == EAGAIN || error == EINTR) return;
     has_read_all_ = true;
-    runtime_.pause_reading(watch_);
+    pause_reading();
     if (error != 0) return on_socket_error(error);
     (void)streams.write(stream_, {}, node::Last::yes, host_.now());
     host_.touch();
+}
+
+void Tunnel::pause_reading() {
+    runtime_.pause_reading(watch_);
+    runtime_.when_failed(watch_, [this] {
+        if (const int error = take_error(socket_); error != 0) on_socket_error(error);
+    });
+}
+
+std::size_t Tunnel::waiting() const {
+    std::size_t bytes = 0;
+    for (const base::Bytes& piece : to_socket_)
+        bytes += piece.size();
+    return bytes - written_;
 }
 
 // If the stream fails, StreamOver follows.
@@ -88,7 +104,7 @@ void Tunnel::write_stream(base::ByteView data) {
     sent_ += taken;
     if (taken == data.size()) return;
     to_stream_.assign(data.begin() + static_cast<std::ptrdiff_t>(taken), data.end());
-    runtime_.pause_reading(watch_);
+    pause_reading();
 }
 
 void Tunnel::write_socket() {
@@ -107,7 +123,9 @@ void Tunnel::write_socket() {
         if (taken == piece.size()) to_socket_.pop_front();
     }
     if (has_peer_finished_) ::shutdown(socket_.get(), SHUT_WR);
-    if (is_stream_over_) end({});
+    if (!is_stream_over_) return;
+    end(ending_);
+    close_in_order(std::move(socket_));
 }
 
 void Tunnel::on_socket_error(int error) {
@@ -125,7 +143,6 @@ void Tunnel::reset_when_sent(base::TimePoint latest) {
 void Tunnel::end(std::string error) {
     runtime_.unwatch(watch_);
     runtime_.cancel(task_);
-    if (error.empty()) close_in_order(std::move(socket_));
     host_.stack().services()->streams.reset(stream_, static_cast<std::uint32_t>(TunnelReset::by_program), host_.now());
     host_.touch();
     task_ = runtime_.defer([ended = std::exchange(ended_, nullptr), why = std::move(error)] { ended(why); });

@@ -6,6 +6,7 @@
 // - The socket is read only as far as the stream has room, and the peer gets credit only for what the socket took. So
 //   back-pressure reaches the sender.
 // - A program often says why before it hangs up. So what came before a reset has kLastBytesMax to reach the peer.
+// - An answer that has arrived whole is written to the socket, even if its node leaves meanwhile.
 
 #include <functional>
 #include <list>
@@ -39,9 +40,12 @@ public:
     // Bytes, to and from the peer.
     [[nodiscard]] std::uint64_t sent() const { return sent_; }
     [[nodiscard]] std::uint64_t received() const { return received_; }
+    // That the socket has yet to take.
+    [[nodiscard]] std::size_t waiting() const;
 
 private:
     void read_socket();
+    void pause_reading();
     void write_stream(base::ByteView data);
     void write_socket();
     void on_socket_error(int error);
@@ -60,7 +64,8 @@ private:
     std::size_t written_ = 0;  // Of the first of these.
     std::size_t own_bytes_;    // Of `first`, still to write.
     std::uint64_t sent_ = 0, received_ = 0;
-    int error_ = 0;  // Of the socket.
+    std::string ending_;  // Of the stream, if it has not finished.
+    int error_ = 0;       // Of the socket.
     bool has_read_all_ = false, has_peer_finished_ = false, is_stream_over_ = false;
 };
 

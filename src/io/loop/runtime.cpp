@@ -48,7 +48,7 @@ struct Watch {
     HeldFd held;  // Of a library that does not tell.
     telemetry::LedgerEntry ledger_entry;
     Runtime::Work readable;
-    Runtime::Work writable;
+    Runtime::Work writable, failed;
     bool reading = true;
     bool read_armed = false;
 };
@@ -68,7 +68,7 @@ public:
     TaskId at(base::TimePoint when, base::Duration slack, Work work, telemetry::Kind kind);
     void cancel(TaskId task);
     base::Result<WatchId> watch(int fd, Work readable);
-    void when_writable(WatchId id, Work writable);
+    void wait_once(WatchId id, Descriptor::wait_type event, Work Watch::* slot, Work work);
     void set_reading(WatchId id, bool reading);
     void unwatch(WatchId id);
     void on_signal(std::initializer_list<int> signals, std::function<void(int)> handler);
@@ -97,7 +97,6 @@ private:
     void run_timers();
     void arm_read(WatchId id, Watch& watch);
     void on_readable(WatchId id);
-    void on_writable(WatchId id);
     void wait_signal();
     Watch* find(WatchId id);
 
@@ -296,22 +295,13 @@ void Runtime::Impl::on_readable(WatchId id) {
     if (watch->reading && !watch->read_armed) arm_read(id, *watch);
 }
 
-void Runtime::Impl::when_writable(WatchId id, Work writable) {
+void Runtime::Impl::wait_once(WatchId id, Descriptor::wait_type event, Work Watch::* slot, Work work) {
     Watch* watch = find(id);
-    if (watch == nullptr) return;
-    const bool waiting = static_cast<bool>(watch->writable);
-    watch->writable = std::move(writable);
-    if (waiting) return;
-    watch->descriptor.async_wait(Descriptor::wait_write, [this, id](const boost::system::error_code& error) {
-        if (error != asio::error::operation_aborted) on_writable(id);
+    if (watch == nullptr || std::exchange(watch->*slot, std::move(work))) return;
+    watch->descriptor.async_wait(event, [this, id, slot](const boost::system::error_code& error) {
+        Watch* still = error == asio::error::operation_aborted ? nullptr : find(id);
+        if (const Work due = still != nullptr ? std::exchange(still->*slot, nullptr) : nullptr) turn(due);
     });
-}
-
-void Runtime::Impl::on_writable(WatchId id) {
-    Watch* watch = find(id);
-    if (watch == nullptr) return;
-    const Work work = std::exchange(watch->writable, nullptr);
-    if (work) turn(work);
 }
 
 void Runtime::Impl::set_reading(WatchId id, bool reading) {
@@ -441,7 +431,10 @@ base::Result<WatchId> Runtime::watch(int fd, Work readable) {
     return impl_->watch(fd, std::move(readable));
 }
 void Runtime::when_writable(WatchId watch, Work writable) {
-    impl_->when_writable(watch, std::move(writable));
+    impl_->wait_once(watch, Descriptor::wait_write, &Watch::writable, std::move(writable));
+}
+void Runtime::when_failed(WatchId watch, Work failed) {
+    impl_->wait_once(watch, Descriptor::wait_error, &Watch::failed, std::move(failed));
 }
 void Runtime::pause_reading(WatchId watch) {
     impl_->set_reading(watch, false);

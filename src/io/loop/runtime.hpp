@@ -98,6 +98,8 @@ public:
     base::Result<WatchId> watch(int fd, Work readable);
     // Calls `writable` once, when the watched descriptor can take data.
     void when_writable(WatchId watch, Work writable);
+    // Calls `failed` once, when it has an error, has hung up or has urgent data; also while reading is paused.
+    void when_failed(WatchId watch, Work failed);
     // Stops or resumes the calls of `readable`: back-pressure.
     void pause_reading(WatchId watch);
     void resume_reading(WatchId watch);

@@ -380,4 +380,11 @@ void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
                   {"held_dropped", own.held_dropped}});
 }
 
+base::Status Admission::admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
+                                        base::TimePoint now) {
+    base::Status admitted = state_.examine_guest(peer, tickets, now);
+    if (!admitted) on_denied(peer, peer.short_hex() + " connects to the relay: " + admitted.error().message, now);
+    return admitted;
+}
+
 }  // namespace grapevine::services

@@ -52,9 +52,7 @@ public:
     }
     // Whether it may use the relay that this node serves, as a member or by one of these tickets. The error is for it.
     [[nodiscard]] base::Status admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
-                                               base::TimePoint now) {
-        return state_.examine_guest(peer, tickets, now);
-    }
+                                               base::TimePoint now);
 
     // Credentials.
     [[nodiscard]] std::optional<base::EndpointId> authority() const override {

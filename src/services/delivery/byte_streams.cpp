@@ -69,7 +69,7 @@ void ByteStreams::open_waiting(quic::ConnectionRef session, DeliveryEffects& out
 
 bool ByteStreams::try_open(const base::EndpointId& peer, quic::ConnectionRef session, const wire::OpenStream& frame,
                            DeliveryEffects& out) {
-    if (live_ >= kByteStreamsMax) {
+    if (counted_ >= kByteStreamsMax) {
         ++counters_.busy_all;
         out.emplace_back(DeliveryCame{peer, busy(frame.sequence)});
         return true;
@@ -83,7 +83,7 @@ bool ByteStreams::try_open(const base::EndpointId& peer, quic::ConnectionRef ses
     carrier.is_of_application = !wire::is_reserved_name(frame.name);
     carrier.ref = ref_of(frame.sequence);
     by_ref_[*carrier.ref] = key;
-    ++live_;
+    count(carrier);
     // A fresh stream has room for a frame of this size.
     (void)transport_.write(*stream, wire::encode(frame));
     return true;
@@ -233,15 +233,12 @@ void ByteStreams::end(Carriers::iterator it, StreamEnding ending, std::uint32_t 
     transport_.consume(it->first, std::exchange(carrier.unconsumed, 0));
     if (before == State::reading || before == State::over) return;
     --live_;
-    if (carrier.side == StreamSide::theirs) {
-        asked_.erase({carrier.peer, carrier.sequence});
-        if (--of_peer_.at(carrier.peer) == 0) of_peer_.erase(carrier.peer);
-    }
+    if (carrier.side == StreamSide::theirs) asked_.erase({carrier.peer, carrier.sequence});
     if (before != State::open) return;
-    auto& count = ending == StreamEnding::finished ? counters_.finished
-                  : ending == StreamEnding::lost   ? counters_.lost
-                                                   : counters_.reset;
-    ++count;
+    auto& counter = ending == StreamEnding::finished ? counters_.finished
+                    : ending == StreamEnding::lost   ? counters_.lost
+                                                     : counters_.reset;
+    ++counter;
     out.emplace_back(ByteStreamEvent(StreamOver{*carrier.ref, ending, code}));
 }
 
@@ -290,16 +287,28 @@ void ByteStreams::read_query(Carriers::iterator it, base::TimePoint now, Deliver
     carrier.is_of_application = !wire::is_reserved_name(open->name);
     if (carrier.is_of_application) transport_.isolate(it->first);
     asked_[{carrier.peer, open->sequence}] = it->first;
-    ++of_peer_[carrier.peer];
-    ++live_;
+    count(carrier);
     set_due(it->first, carrier, now + kStreamAnswerMax);
     out.emplace_back(DeliveryCame{carrier.peer, std::move(*open)});
+}
+
+void ByteStreams::count(Carrier& carrier) {
+    carrier.is_counted = true;
+    ++live_;
+    ++counted_;
+    if (carrier.side == StreamSide::theirs) ++of_peer_[carrier.peer];
+}
+
+void ByteStreams::uncount(const Carrier& carrier) {
+    if (!carrier.is_counted) return;
+    --counted_;
+    if (carrier.side == StreamSide::theirs && --of_peer_.at(carrier.peer) == 0) of_peer_.erase(carrier.peer);
 }
 
 bool ByteStreams::is_full(const base::EndpointId& peer) {
     const auto found = of_peer_.find(peer);
     const bool peer_full = found != of_peer_.end() && found->second >= kByteStreamsOfPeer;
-    const bool all_full = live_ >= kByteStreamsMax;
+    const bool all_full = counted_ >= kByteStreamsMax;
     if (peer_full) ++counters_.busy_peer;
     if (!peer_full && all_full) ++counters_.busy_all;
     return peer_full || all_full;
@@ -360,12 +369,16 @@ void ByteStreams::on_closed(quic::ConnectionRef connection, quic::StreamRef stre
     const Carrier& carrier = it->second;
     if (carrier.side == StreamSide::ours && !carrier.answered)
         out.push_back(outcome_of_ended(carrier.peer, carrier.sequence));
+    uncount(carrier);
     carriers_.erase(it);
 }
 
 void ByteStreams::on_session_end(quic::ConnectionRef connection, DeliveryEffects& out) {
     lines_.erase(connection);
-    forget_session(connection, [&](auto it) { end(it, StreamEnding::lost, 0, out); });
+    forget_session(connection, [&](auto it) {
+        end(it, StreamEnding::lost, 0, out);
+        uncount(it->second);
+    });
 }
 
 void ByteStreams::on_session_parked(quic::ConnectionRef connection, DeliveryEffects& out) {

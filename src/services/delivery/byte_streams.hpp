@@ -13,7 +13,7 @@
 //     nothing else, and outlive an outage. Those to reserved names are not: their services rather go elsewhere.
 //  4. The application sees exactly one end of an open stream: when both sides have finished, when either resets it,
 //     when its session ends, or when the node leaves. A session with an open stream is not idle.
-//  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are pending or open. Further ones get `busy`.
+//  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are not closed yet. Further ones get `busy`.
 //     A stream for which the peer has given no credit yet waits here, until the deadline of its message.
 //  6. A stream is reset if its first frame does not come within kStreamHeadMax, or if it has no outcome within the
 //     longest deadline of a message.
@@ -62,6 +62,7 @@ struct ByteStreamCarrier : StreamCarrier {
     std::optional<ByteStreamRef> ref;
     std::size_t unconsumed = 0;
     bool is_of_application = false;
+    bool is_counted = false;  // Against the limits, until QUIC has closed it: a peer can delay that for ever.
     std::optional<std::uint64_t> stopped;  // The peer reads no more.
 };
 
@@ -132,6 +133,8 @@ private:
     void read_answer(Carriers::iterator it, DeliveryEffects& out);
     void pass_on(Carrier& carrier, base::Bytes data, DeliveryEffects& out);
     [[nodiscard]] bool is_full(const base::EndpointId& peer);
+    void count(Carrier& carrier);
+    void uncount(const Carrier& carrier);
     static wire::Outcome busy(delivery::MessageSequence message);
     void answer(const Key& key, const wire::Outcome& outcome);
     // From asked or open; QUIC is told by abandon(), or by what came before.
@@ -140,9 +143,10 @@ private:
     std::map<quic::ConnectionRef, Line> lines_;
     std::map<ByteStreamRef, Key> by_ref_;
     std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // By peers.
-    std::map<base::EndpointId, std::size_t> of_peer_;                              // Theirs, asked or open.
+    std::map<base::EndpointId, std::size_t> of_peer_;                              // Theirs that are counted.
     std::set<delivery::HandleId> handles_;  // Of streams, unanswered; as many as the inbox has open.
-    std::size_t live_ = 0;                  // Asked or open.
+    std::size_t counted_ = 0;
+    std::size_t live_ = 0;  // Asked or open.
 };
 
 }  // namespace grapevine::services

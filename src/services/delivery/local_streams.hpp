@@ -3,7 +3,8 @@
 // Byte streams from a node to itself, which need no session. To the application they behave like those of
 // byte_streams.hpp.
 //
-// Each direction buffers at most kLocalWindow. Beyond kByteStreamsOfPeer, a new stream is lost as soon as it is accepted.
+// Each direction buffers at most kLocalWindow. Beyond kByteStreamsOfPeer, a new stream is lost as soon as it is
+// accepted.
 
 #include <array>
 #include <cstddef>
