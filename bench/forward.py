@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""A forwarded port beside plain TCP, `ssh -L` and nebula, on a link with a delay, a rate and loss. Needs root,
-bench_link, and the Debian packages iperf3, openssh-server and nebula."""
+"""A forwarded port beside plain TCP, `ssh -L`, nebula and dumbpipe, on a link with a delay, a rate and loss. Needs root,
+bench_link, cargo, and the Debian packages iperf3, openssh-server and nebula.
+
+A relay stands on the server's host. dumbpipe has no relayed form here, because it takes no other relays than n0's."""
 
 import contextlib
 import itertools
@@ -16,7 +18,8 @@ from pathlib import Path
 
 import figures
 
-sys.path.append(str(figures.ROOT / 'tests'))
+sys.path += [str(figures.ROOT / 'tests'), str(figures.ROOT / 'interop')]
+import peers  # noqa: E402
 from nat_lab import namespaces  # noqa: E402
 
 CLIENT, SERVER = 0, 1
@@ -48,14 +51,19 @@ class Link(contextlib.ExitStack):
         self.start(SERVER, 'iperf3', '--server', '--interval', 0)
         self.start(SERVER, sys.executable, '-c', ECHO_SERVER)
 
-    def start(self, side, *command, **more):
+    def start(self, side, *command, stderr=subprocess.DEVNULL, **more):
         with namespaces.entered(self.hosts[side]):
             process = subprocess.Popen(list(map(str, command)), cwd=self.folder, stdin=subprocess.PIPE,
-                                       stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, **more,
+                                       stdout=subprocess.PIPE, stderr=stderr, **more,
                                        env={'PATH': os.environ['PATH'], 'HOME': self.folder, 'XDG_RUNTIME_DIR': self.folder})
         self.enter_context(process)
         self.callback(lambda: process.poll() is None and [os.kill(pid, 9) for pid in family_of(process.pid)])
         return process
+
+    def drop(self, what):
+        """Of what comes to the server's host."""
+        self.start(SERVER, 'nft', 'add table ip t; add chain ip t c { type filter hook input priority 0; }; '
+                   f'add rule ip t c iifname eth0 {what} drop').wait()
 
     def connect(self, address):
         with namespaces.entered(self.hosts[CLIENT]):
@@ -86,37 +94,62 @@ def grapevine(link, *words):
     return '127.0.0.1', [server, client]
 
 
-def relayed(link):
-    """No UDP passes, and the server's node is the relay."""
-    link.start(SERVER, 'nft', 'add table ip t; add chain ip t c { type filter hook input priority 0; }; '
-               'add rule ip t c iifname eth0 ip protocol udp drop').wait()
+def grapevine_relayed(link):
+    link.drop('ip protocol udp')
     return grapevine(link, '--serve-relay')
 
 
-def ssh(link):
+def ssh(link, *words):
     key = link.folder / 'key'
     link.start(CLIENT, 'ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key).wait()
+    (link.folder / 'config').write_text(f'IdentityFile {key}\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nConnectionAttempts 9')
     Path('/run/sshd').mkdir(exist_ok=True)
     return '127.0.0.1', [
         link.start(SERVER, '/usr/sbin/sshd', '-D', '-f', '/dev/null', '-h', key, f'-oAuthorizedKeysFile={key}.pub', '-oStrictModes=no'),
-        link.start(CLIENT, 'ssh', '-N', '-F', '/dev/null', '-i', key, '-oStrictHostKeyChecking=no', '-oConnectionAttempts=9',
-                   '-oUserKnownHostsFile=/dev/null', *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), ADDRESSES[SERVER])]
+        link.start(CLIENT, 'ssh', '-N', '-F', 'config', *words, *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), ADDRESSES[SERVER])]
+
+
+def ssh_relayed(link):
+    return ssh(link, '-J', ADDRESSES[SERVER])
+
+
+def nebula_node(link, number, side, **settings):
+    """Node 1 is the client, 2 the server, and 3 the relay. Each listens at port 4240 plus its number."""
+    if not (link.folder / 'ca.crt').exists():
+        link.start(side, 'nebula-cert', 'ca', '-name', 'bench').wait()
+    link.start(side, 'nebula-cert', 'sign', '-name', number, '-ip', f'198.51.100.{number}/24').wait()
+    anybody = [{'port': 'any', 'proto': 'any', 'host': 'any'}]
+    (link.folder / f'{number}.yml').write_text(json.dumps({
+        'pki': {'ca': 'ca.crt', 'cert': f'{number}.crt', 'key': f'{number}.key'}, 'logging': {'level': 'fatal'},
+        'listen': {'port': 4240 + number, 'read_buffer': 10 << 20, 'write_buffer': 10 << 20},
+        'firewall': {'inbound': anybody, 'outbound': anybody}, **settings}))
+    return link.start(side, 'nebula', '-config', f'{number}.yml')
 
 
 def nebula(link):
-    link.start(CLIENT, 'nebula-cert', 'ca', '-name', 'bench').wait()
-    anybody = [{'port': 'any', 'proto': 'any', 'host': 'any'}]
-    for side in CLIENT, SERVER:
-        link.start(side, 'nebula-cert', 'sign', '-name', side, '-ip', f'198.51.100.{side + 1}/24').wait()
-        (link.folder / f'{side}.yml').write_text(json.dumps({
-            'pki': {'ca': 'ca.crt', 'cert': f'{side}.crt', 'key': f'{side}.key'}, 'logging': {'level': 'fatal'},
-            'static_host_map': {f'198.51.100.{2 - side}': [f'{ADDRESSES[1 - side]}:4242']},
-            'listen': {'port': 4242, 'read_buffer': 10 << 20, 'write_buffer': 10 << 20},
-            'firewall': {'inbound': anybody, 'outbound': anybody}}))
-    return '198.51.100.2', [link.start(side, 'nebula', '-config', f'{side}.yml') for side in (CLIENT, SERVER)]
+    return '198.51.100.2', [nebula_node(link, 2, SERVER),
+                            nebula_node(link, 1, CLIENT, static_host_map={'198.51.100.2': [f'{ADDRESSES[SERVER]}:4242']})]
 
 
-CARRIERS = {carrier.__name__: carrier for carrier in (tcp, grapevine, relayed, ssh, nebula)}
+def nebula_relayed(link):
+    link.drop('udp dport 4242')
+    behind = {'static_host_map': {'198.51.100.3': [f'{ADDRESSES[SERVER]}:4243']}, 'lighthouse': {'hosts': ['198.51.100.3'], 'interval': 1},
+              'relay': {'relays': ['198.51.100.3']}}
+    return '198.51.100.2', [
+        nebula_node(link, 3, SERVER, lighthouse={'am_lighthouse': True}, relay={'am_relay': True}, tun={'disabled': True}),
+        nebula_node(link, 2, SERVER, **behind), nebula_node(link, 1, CLIENT, **behind)]
+
+
+def dumbpipe(link):
+    """It has one pair of processes for each port."""
+    servers = [link.start(SERVER, peers.dumbpipe(), 'listen-tcp', '--host', f'127.0.0.1:{port}', stderr=subprocess.PIPE) for port in PORTS]
+    tickets = [next(line.split()[-1].decode() for line in server.stderr if b'connect-tcp' in line) for server in servers]
+    return '127.0.0.1', servers + [link.start(CLIENT, peers.dumbpipe(), 'connect-tcp', '--addr', f'127.0.0.1:{port}', ticket)
+                                   for port, ticket in zip(PORTS, tickets)]
+
+
+CARRIERS = {carrier.__name__: carrier
+            for carrier in (tcp, grapevine, ssh, nebula, dumbpipe, grapevine_relayed, ssh_relayed, nebula_relayed)}
 
 
 def round_trip_ms(connection):
@@ -154,6 +187,8 @@ def main():
     parser.add_argument('--mbit', type=int, default=200)
     parser.add_argument('--seconds', type=int, default=15)
     options = parser.parse_args()
+    if 'dumbpipe' in options.carriers:
+        peers.dumbpipe()
     out = figures.Figures('forward', options)
     for rtt, loss in itertools.product(options.rtt, options.loss):
         first = None

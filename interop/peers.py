@@ -20,6 +20,7 @@ HERE = Path(__file__).resolve().parent
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "grapevine"
 TARGET = CACHE / "interop-target"
 CARGO_MIN, NODE_MIN, GO_MIN = (1, 91), (20, 3), (1, 26)
+DUMBPIPE = "0.40.1"
 TOOL_FOLDERS = (str(Path.home() / ".cargo/bin"), "/usr/local/go/bin")
 
 
@@ -106,6 +107,17 @@ def rust_peers():
         raise Failure(f"the Rust programs do not build: {tail(log)}")
     stamp.write_text(digest)
     return products
+
+
+def dumbpipe():
+    """Path of n0's dumbpipe, built as its authors release it (some minutes)."""
+    folder, log = CACHE / f"dumbpipe-{DUMBPIPE}", CACHE / "dumbpipe.log"
+    if not (folder / "bin/dumbpipe").exists():
+        say("building dumbpipe (the first time takes some minutes)")
+        folder.mkdir(parents=True, exist_ok=True)
+        if not logged([tool("cargo", CARGO_MIN), "install", "--locked", "--root", folder, f"dumbpipe@{DUMBPIPE}"], folder, log):
+            raise Unavailable(f"cargo cannot install dumbpipe: {tail(log)}")
+    return folder / "bin/dumbpipe"
 
 
 def iroh_peer():

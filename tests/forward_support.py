@@ -61,6 +61,10 @@ def in_background(work):
     return thread
 
 
+def send_and_finish(sock, data):
+    return in_background(lambda: (sock.sendall(data), sock.shutdown(socket.SHUT_WR)))
+
+
 class Backend:
     def __init__(self, address=None, backlog=4096):
         self.address = address or free_address()

@@ -11,11 +11,7 @@ import sys
 import cli_support as cli
 from closed_support import Closed
 from forward_support import (Backend, Mesh, Node, carries, connect, free_address, in_background, is_reset, read_all,
-                             reset)
-
-
-def send_and_finish(sock, data):
-    return in_background(lambda: (sock.sendall(data), sock.shutdown(socket.SHUT_WR)))
+                             reset, send_and_finish)
 
 
 def each_direction_ends_by_itself(home):

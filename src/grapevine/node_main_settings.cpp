@@ -204,6 +204,9 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "tell its server who calls, by PROXY protocol v2", "", "MESH_PROXY_PROTOCOL", "proxy_protocol", check_name},
     {SettingId::forward, "--forward", Arity::many, "ADDR=NAME",
      "listen here, and connect clients to a service: 15432=mesh1.db/pg", "", "MESH_FORWARD", "forward", check_given},
+    {SettingId::dumbpipe, "--dumbpipe", Arity::none, "",
+     "speak the protocol of dumbpipe, too: for --allow SERVICE=dumbpipe:ID and --forward ADDR=TICKET", "false",
+     "MESH_DUMBPIPE", "dumbpipe", check_switch},
 }};
 
 }  // namespace
@@ -417,15 +420,16 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.dns_origin = at(SettingId::dns_origin).text();
     options.dht_bootstrap = at(SettingId::dht_bootstrap).items;
     options.pkarr = at(SettingId::pkarr).text();
-    options.mdns = at(SettingId::mdns).text() == "true" || at(SettingId::mdns).text() == "1";
+    options.mdns = is_on(SettingId::mdns);
     options.fabric = at(SettingId::fabric).text();
     options.fabric_seeds = at(SettingId::fabric_seeds).items;
     options.bind = at(SettingId::bind).origin == "default" ? std::vector<std::string>{} : at(SettingId::bind).items;
     options.advertise = at(SettingId::advertise).items;
     options.relays = at(SettingId::relays).items;
     options.relay_ca = at(SettingId::relay_ca).text();
-    options.serve_relay = at(SettingId::serve_relay).text() == "true" || at(SettingId::serve_relay).text() == "1";
-    options.allow_faults = at(SettingId::allow_faults).text() == "true" || at(SettingId::allow_faults).text() == "1";
+    options.serve_relay = is_on(SettingId::serve_relay);
+    options.allow_faults = is_on(SettingId::allow_faults);
+    options.dumbpipe = is_on(SettingId::dumbpipe);
     options.data_dir = at(SettingId::data_dir).text();
     options.cpu_budget_millicores = static_cast<std::uint32_t>(number(SettingId::cpu_budget));
     options.memory_budget_kib = static_cast<std::uint32_t>(number(SettingId::memory_budget));

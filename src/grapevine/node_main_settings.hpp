@@ -57,9 +57,10 @@ enum class SettingId : std::uint8_t {
     expose,
     allow,
     proxy_protocol,
-    forward
+    forward,
+    dumbpipe
 };
-inline constexpr std::size_t kSettingCount = 32;
+inline constexpr std::size_t kSettingCount = 33;
 
 struct Setting {
     SettingId id;
@@ -106,6 +107,7 @@ private:
     base::Status check() const;
     void write_times();
     [[nodiscard]] std::uint64_t number(SettingId id) const;
+    [[nodiscard]] bool is_on(SettingId id) const { return at(id).text() == "true" || at(id).text() == "1"; }
     [[nodiscard]] base::Duration time(SettingId id) const;
     base::Status read_admission(NodeOptions& options) const;
     [[nodiscard]] base::Error blame(SettingId id, const base::Error& error) const;

@@ -10,6 +10,7 @@
 #include "grapevine/endpoint_impl.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "grapevine/node_admission.hpp"
+#include "io/forward/dumbpipe.hpp"
 #include "io/telemetry/node_metrics.hpp"
 #include "services/admission/mesh_admission.hpp"
 #include "telemetry/catalogue.hpp"
@@ -219,6 +220,7 @@ base::Status NodeStart::create() {
     if (!admission) return fail_step(std::move(span), admission.error());
     config->stack.mesh->admission = *admission;
     config->stack.mesh->admission.open = options_.open;
+    if (options_.dumbpipe) io::speak_dumbpipe(*config);
     if (const auto checked = services::check_admission(key_->id(), *config->stack.mesh); !checked) {
         if (!options_.authority.empty()) return fail_step(std::move(span), checked.error());
         loop_.runtime().log().write(io::LogLevel::error, "node.admission", "%s; this node starts without a ticket",

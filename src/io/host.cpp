@@ -88,8 +88,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
-      forwarder_(std::make_unique<Forwarder>(*this, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr,
-                                             config.stack.quic.limits.stream_memory_bytes)) {
+      forwarder_(std::make_unique<Forwarder>(*this, config)) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;

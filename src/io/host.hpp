@@ -57,6 +57,7 @@ struct HostConfig {
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
     bool serve_relay = false;  // For others.
+    bool dumbpipe = false;     // Set by speak_dumbpipe() (forward/dumbpipe.hpp).
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
     // The steps of the whole start, of which the host's become some; null: none. Used in start() only.

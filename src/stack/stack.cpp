@@ -189,6 +189,10 @@ void Stack::consume(quic::ConnectionRef connection, quic::StreamRef stream, std:
     impl_->endpoint_.consume(connection, stream, bytes);
 }
 
+quic::SendState Stack::send_state(quic::ConnectionRef connection, quic::StreamRef stream) const {
+    return impl_->endpoint_.send_state(connection, stream);
+}
+
 void Stack::reset_stream(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code) {
     impl_->endpoint_.reset_stream(connection, stream, code);
 }

@@ -135,6 +135,7 @@ public:
     base::Result<std::size_t> write(quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data,
                                     bool fin);
     void consume(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes);
+    [[nodiscard]] quic::SendState send_state(quic::ConnectionRef connection, quic::StreamRef stream) const;
     void reset_stream(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
     void stop_sending(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
     base::Status send_datagram(quic::ConnectionRef connection, base::ByteView data);

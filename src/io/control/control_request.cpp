@@ -138,8 +138,8 @@ ControlRequest decode_forwarding(RequestReader& in) {
 }
 
 ControlRequest decode_dial(RequestReader& in) {
-    DialRequest out{in.text("name", kControlNameMax)};
-    if (const auto named = check_service_name(out.name); !named)
+    DialRequest out{in.text("name", wire::kTicketTextMax)};
+    if (const auto named = check_forward_target(out.name); !named)
         in.refuse("'" + base::printable(out.name) + "': " + named.error().message);
     return out;
 }

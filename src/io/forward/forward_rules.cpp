@@ -8,6 +8,7 @@
 
 #include "base/encoding.hpp"
 #include "base/socket_addr.hpp"
+#include "wire/addr.hpp"
 #include "wire/delivery.hpp"
 #include "wire/digest.hpp"
 #include "wire/dns.hpp"
@@ -35,13 +36,16 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     const auto [service, who] = halves_of(text, text.find('='));
     const auto rule = rules.exposed.find(service);
     if (who.empty()) return base::invalid("must be SERVICE=WHO, as in pg=mesh1.app");
-    const auto id = base::EndpointId::parse(who);
+    const bool is_dumbpipe = who.starts_with(kDumbpipePrefix);
+    const auto id = base::EndpointId::parse(who.substr(is_dumbpipe ? kDumbpipePrefix.size() : 0));
+    if (is_dumbpipe && !id) return base::invalid("a dumbpipe is named by its whole id, 64 hex digits");
     const auto parts = wire::split_name(who);
     if (parts && !parts->digits.empty())
         return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
     if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
     // No error otherwise: whoever deletes only the service from the settings wants it gone.
-    if (rule != rules.exposed.end()) rule->second.allowed.push_back(id ? id->hex() : who);
+    if (rule != rules.exposed.end())
+        rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
     return {};
 }
 
@@ -59,7 +63,7 @@ base::Status add_forward(ForwardRules& rules, const std::string& text) {
     if (!listen) return tl::unexpected(listen.error());
     if (!listen->is_unix() && !base::SocketAddr::parse(listen->text()))
         return base::invalid("a listener needs an IP address, or a port alone for 127.0.0.1");
-    if (auto named = check_service_name(name); !named) return named;
+    if (auto named = check_forward_target(name); !named) return named;
     if (!rules.forwards.emplace(*listen, name).second) return base::invalid("the address is given twice");
     return {};
 }
@@ -100,10 +104,20 @@ bool ExposeRule::allows(const stack::Caller& caller) const {
                                [&](const auto& who) { return who == id || who == kind || who == caller.mesh; });
 }
 
-base::Status check_service_name(std::string_view name) {
-    const auto [node, service] = wire::split_service(name);
-    if (!service || !wire::is_target_name(name) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
-        return base::invalid("a service is named as mesh1.db/pg, mesh1.db.239dc9/pg or ID/pg");
+bool ExposeRule::allows_dumbpipe(const base::EndpointId& id) const {
+    return std::ranges::count(allowed, dumbpipe_name(id)) > 0;
+}
+
+std::string dumbpipe_name(const base::EndpointId& id) {
+    return std::string(kDumbpipePrefix) + id.hex();
+}
+
+base::Status check_forward_target(std::string_view target) {
+    if (is_dumbpipe_target(target) && wire::parse_ticket(target)) return {};
+    const auto [node, service] = wire::split_service(target);
+    if (!service || !wire::is_target_name(target) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
+        return base::invalid(
+            "a service is named as mesh1.db/pg, mesh1.db.239dc9/pg or ID/pg; a dumbpipe by its ticket");
     return wire::check_services({std::string(*service)});
 }
 

@@ -86,13 +86,28 @@ void record_span(telemetry::Recorder& recorder, const ForwardedRow& row, base::D
 
 }  // namespace
 
+Forwarder::Forwarder(Host& host, const HostConfig& config)
+    : host_(host),
+      recorder_(config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr),
+      unread_max_(config.stack.quic.limits.stream_memory_bytes),
+      speaks_dumbpipe_(config.dumbpipe) {}
+
 bool Forwarder::on_event(stack::Event& event) {
+    if (auto* of_quic = std::get_if<stack::AppEvent>(&event)) {
+        const auto* connected = std::get_if<quic::Connected>(of_quic);
+        const quic::ConnectionRef key = std::visit([](const auto& e) { return e.connection; }, *of_quic);
+        if (connections_.contains(key))
+            on_dumbpipe_event(key, *of_quic);
+        else if (speaks_dumbpipe_ && connected != nullptr && is_call_of_dumbpipe(*connected))
+            accept_dumbpipe(*connected);
+        else
+            return false;
+        return true;
+    }
     if (auto* bytes = std::get_if<stack::ByteStreamEvent>(&event)) {
         const auto found = connections_.find(std::visit([](const auto& e) { return e.stream; }, *bytes));
         if (found == connections_.end() || !found->second.tunnel) return false;
-        found->second.tunnel->on_event(*bytes);
-        if (std::holds_alternative<stack::StreamOver>(*bytes))
-            unread_ += found->second.unread = found->second.tunnel->waiting();
+        pass_on(found->second, *bytes);
         return true;
     }
     if (const auto* finished = stack::report_in<delivery::Finished>(event)) {
@@ -117,7 +132,7 @@ void Forwarder::open(std::optional<StreamAddr> listener, const std::string& name
     if (!client) return record(connection, ForwardEnd::exhausted, client.error().message);
     connection.client = std::move(*client);
     if (unread_ >= unread_max_) return record(connection, ForwardEnd::exhausted, kTooMuchUnread);
-    submit(std::move(connection));
+    is_dumbpipe_target(name) ? dial_dumbpipe(std::move(connection)) : submit(std::move(connection));
 }
 
 void Forwarder::submit(Connection connection) {
@@ -128,7 +143,9 @@ void Forwarder::submit(Connection connection) {
         host_.stack().services()->delivery.submit({{name}, delivery::MessageKind::stream, {}, {left}}, host_.now());
     host_.touch();
     if (!message) return record(connection, ForwardEnd::exhausted, delivery_error(message.error(), name).message);
-    connections_.emplace(services::ByteStreams::ref_of(message->sequence), std::move(connection));
+    const stack::ByteStreamRef stream = services::ByteStreams::ref_of(message->sequence);
+    connection.stream = std::make_unique<NamedStream>(host_, stream);
+    connections_.emplace(stream, std::move(connection));
     if (listener && ++listeners_.at(*listener).opening >= kOpeningMax) listeners_.at(*listener).socket->pause();
 }
 
@@ -148,8 +165,13 @@ void Forwarder::on_opened(const stack::ByteStreamRef& stream, const delivery::Fi
         const auto [how, reason] = cause_of_failure(host_, finished);
         return end(stream, how, reason);
     }
+    join_client(stream);
+}
+
+void Forwarder::join_client(const Key& key) {
+    Connection& connection = connections_.at(key);
     const std::string line = connection.listener ? "" : encode_dialled(host_, connection.row) + '\n';
-    join(stream, std::move(connection.client), base::to_bytes(line));
+    join(key, std::move(connection.client), base::to_bytes(line));
 }
 
 void Forwarder::on_call(const delivery::Handle& call, const ExposeRule& rule) {
@@ -157,46 +179,52 @@ void Forwarder::on_call(const delivery::Handle& call, const ExposeRule& rule) {
     const stack::Caller caller = stack::caller_of(host_.stack(), call.from);
     Connection& connection = connections_[stream];
     connection.row = {++numbers_, stream.side, call.name, rule.backend.text(), host_.now(), caller};
+    connection.stream = std::make_unique<NamedStream>(host_, stream);
     if (!rule.allows(caller))
         return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": no rule names " + caller.name());
     if (call.kind != delivery::MessageKind::stream)
         return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": it takes streams only");
-    if (unread_ >= unread_max_) return end(stream, ForwardEnd::exhausted, kTooMuchUnread);
-    connection.dial = std::make_unique<BackendDial>(
-        host_.runtime(), rule.backend,
-        [this, stream](base::Result<Fd> socket) { on_backend(stream, std::move(socket)); });
+    dial_backend(stream, rule.backend);
 }
 
-void Forwarder::on_backend(const stack::ByteStreamRef& stream, base::Result<Fd> socket) {
+void Forwarder::dial_backend(const Key& key, const StreamAddr& backend) {
+    if (unread_ >= unread_max_) return end(key, ForwardEnd::exhausted, kTooMuchUnread);
+    connections_.at(key).dial = std::make_unique<BackendDial>(
+        host_.runtime(), backend, [this, key](base::Result<Fd> socket) { on_backend(key, std::move(socket)); });
+}
+
+void Forwarder::on_backend(const Key& key, base::Result<Fd> socket) {
     if (!socket)
-        return end(stream, ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + socket.error().message);
-    Connection& connection = connections_.at(stream);
+        return end(key, ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + socket.error().message);
+    Connection& connection = connections_.at(key);
     connection.dial.reset();
-    host_.touch();
-    if (host_.stack().services()->delivery.answer({stream.value}, {}, host_.now()) == delivery::Answered::late)
-        return end(stream, ForwardEnd::reset, "the caller has given up");
+    if (!connection.stream->accept()) return end(key, ForwardEnd::reset, "the caller has given up");
     const bool tells = rule_for(connection.row.name)->sends_proxy_header;
-    join(stream, std::move(*socket), tells ? proxy_header(*connection.row.peer, host_.stack().id()) : base::Bytes());
+    join(key, std::move(*socket), tells ? proxy_header(*connection.row.peer, host_.stack().id()) : base::Bytes());
 }
 
-void Forwarder::join(const stack::ByteStreamRef& stream, Fd socket, base::Bytes first) {
-    connections_.at(stream).tunnel = std::make_unique<Tunnel>(
-        host_, stream, std::move(socket), std::move(first), [this, stream](const std::string& error) {
-            end(stream, error.empty() ? ForwardEnd::finished : ForwardEnd::reset, error);
-        });
+void Forwarder::join(const Key& key, Fd socket, base::Bytes first) {
+    Connection& connection = connections_.at(key);
+    connection.tunnel =
+        std::make_unique<Tunnel>(host_.runtime(), *connection.stream, std::move(socket), std::move(first),
+                                 [this, key](const std::string& error) {
+                                     end(key, error.empty() ? ForwardEnd::finished : ForwardEnd::reset, error);
+                                 });
+    for (stack::ByteStreamEvent& event : std::exchange(connection.early, {}))
+        pass_on(connection, event);
 }
 
-void Forwarder::end(stack::ByteStreamRef stream, ForwardEnd how, const std::string& reason) {
-    Connection connection = std::move(connections_.extract(stream).mapped());
+void Forwarder::pass_on(Connection& connection, stack::ByteStreamEvent& event) {
+    if (!connection.tunnel) return connection.early.push_back(std::move(event));
+    connection.tunnel->on_event(event);
+    if (std::holds_alternative<stack::StreamOver>(event)) unread_ += connection.unread = connection.tunnel->waiting();
+}
+
+void Forwarder::end(Key key, ForwardEnd how, const std::string& reason) {
+    Connection connection = std::move(connections_.extract(key).mapped());
     unread_ -= connection.unread;
-    stack::Services& services = *host_.stack().services();
-    if (!connection.tunnel && stream.side == stack::StreamSide::ours)
-        services.delivery.cancel({stream.value}, host_.now());
-    if (!connection.tunnel && stream.side == stack::StreamSide::theirs)
-        services.delivery.answer({stream.value}, {delivery::Disposition::refused, base::to_bytes(reason)}, host_.now());
-    services.streams.reset(stream, static_cast<std::uint32_t>(TunnelReset::by_rule),
-                           host_.now());  // If it is still open.
-    host_.touch();
+    if (!connection.tunnel) connection.stream->refuse(reason);
+    connection.stream->close(TunnelReset::by_rule, reason);
     record(connection, how, reason);
 }
 

@@ -11,9 +11,11 @@
 //  3. Rules that commands add are kept beside those of the settings, and win over them.
 //  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
 //     among the last kFailuresKept.
+//  5. A dumbpipe cannot name a service. It gets the one whose rule names it, and rules may name it only once.
 //
 // The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
-// outlast its stream, with data that its program has not read. While these hold `unread_max` bytes, new ones fail.
+// outlast its stream, with data that its program has not read. While these hold as much as all streams may, new
+// ones fail.
 
 #include <array>
 #include <list>
@@ -21,8 +23,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
+#include "io/forward/dumbpipe.hpp"
 #include "io/forward/stream_sockets.hpp"
 #include "io/forward/tunnel.hpp"
 
@@ -39,7 +43,7 @@ struct ForwardedRow {
     std::string name;                                  // As addressed.
     std::string local;                                 // The address of the client, or of the backend.
     base::TimePoint began;
-    std::optional<stack::Caller> peer{};  // Of ours only the id, once it is known.
+    std::optional<stack::Caller> peer{};  // Of ours, and of a dumbpipe, only the id, once it is known.
     std::uint64_t sent = 0, received = 0;
     ForwardEnd end = ForwardEnd::finished;  // Of one that has failed.
     std::string reason{};
@@ -51,12 +55,10 @@ public:
     // Of one listener, connections that wait for their streams. Further clients wait in the kernel.
     static constexpr std::size_t kOpeningMax = 512;
 
-    // Both outlive this; `recorder` may be null.
-    Forwarder(Host& host, telemetry::Recorder* recorder, std::uint64_t unread_max)
-        : host_(host), recorder_(recorder), unread_max_(unread_max) {}
+    Forwarder(Host& host, const HostConfig& config);
 
     // Replaces the rules of the settings. Errors: an address cannot be listened at, a backend is a forward, the
-    // application serves the service itself, or there are too many.
+    // application serves the service itself, there are too many, or a rule needs HostConfig::dumbpipe.
     base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
     base::Status add(ForwardRules rules);
     // One of the settings is back when they are read again. Errors: not_found.
@@ -80,11 +82,15 @@ public:
     void add_counters(std::vector<stack::NamedCounter>& counters) const;
 
 private:
+    // A stream by name, or the connection with a dumbpipe.
+    using Key = std::variant<stack::ByteStreamRef, quic::ConnectionRef>;
     struct Connection {
         ForwardedRow row;
         std::optional<StreamAddr> listener;   // Of ours, unless it is a dial.
         Fd client{};                          // Of ours, until its stream is open.
         std::unique_ptr<BackendDial> dial{};  // Of theirs, likewise.
+        std::unique_ptr<TunnelStream> stream{};
+        std::vector<stack::ByteStreamEvent> early{};  // A dumbpipe does not wait for the backend.
         std::unique_ptr<Tunnel> tunnel{};
         std::size_t unread = 0;  // When its stream ended.
         ConnectionRoom room{2};
@@ -97,29 +103,40 @@ private:
     // forwarder_rules.cpp
     base::Status apply(ForwardRules configured, ForwardRules added);
     [[nodiscard]] base::Status check(const ForwardRules& rules) const;
+    [[nodiscard]] base::Status check_dumbpipes(const ForwardRules& rules) const;
     base::Status listen();
     void offer(const ForwardRules& rules);
     [[nodiscard]] const ExposeRule* rule_for(std::string_view name) const;
-    [[nodiscard]] bool is_permitted(const Connection& connection) const;
+    [[nodiscard]] bool is_permitted(const Key& key, const Connection& connection) const;
+
+    // forwarder_dumbpipe.cpp
+    void dial_dumbpipe(Connection connection);
+    void accept_dumbpipe(const quic::Connected& event);
+    void on_dumbpipe_event(quic::ConnectionRef key, quic::Event& event);
+    [[nodiscard]] bool has_room_for_dumbpipe() const;
 
     void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<Fd> client,
               const std::string& from);
     void submit(Connection connection);
     void on_opened(const stack::ByteStreamRef& stream, const delivery::Finished& finished);
     void on_call(const delivery::Handle& call, const ExposeRule& rule);
-    void on_backend(const stack::ByteStreamRef& stream, base::Result<Fd> socket);
-    void join(const stack::ByteStreamRef& stream, Fd socket, base::Bytes first);
+    void dial_backend(const Key& key, const StreamAddr& backend);
+    void on_backend(const Key& key, base::Result<Fd> socket);
+    void join_client(const Key& key);
+    void join(const Key& key, Fd socket, base::Bytes first);
+    void pass_on(Connection& connection, stack::ByteStreamEvent& event);
     // At whatever stage it is.
-    void end(stack::ByteStreamRef stream, ForwardEnd how, const std::string& reason);
+    void end(Key key, ForwardEnd how, const std::string& reason);
     void record(const Connection& connection, ForwardEnd how, const std::string& reason);
     [[nodiscard]] static ForwardedRow row_of(const Connection& connection);
 
     Host& host_;
     telemetry::Recorder* recorder_;
     std::uint64_t unread_max_, unread_ = 0;
+    bool speaks_dumbpipe_;
     ForwardRules configured_, added_, rules_;  // The last is the two together.
     std::map<StreamAddr, Listening> listeners_;
-    std::map<stack::ByteStreamRef, Connection> connections_;
+    std::map<Key, Connection> connections_;
     std::list<ForwardedRow> failures_, dials_;
     std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // So that those of the next start are others.
     std::array<std::uint64_t, kForwardEnds.size()> ended_{};

@@ -43,8 +43,8 @@ base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
     added_ = std::move(added);
     rules_ = std::move(rules);
     for (auto it = connections_.begin(); it != connections_.end();)
-        if (const auto& [stream, connection] = *it++; !is_permitted(connection))
-            end(stream, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
+        if (const auto& [key, connection] = *it++; !is_permitted(key, connection))
+            end(key, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
     return listen();
 }
 
@@ -59,7 +59,25 @@ base::Status Forwarder::check(const ForwardRules& rules) const {
                                  "'");
         offered.push_back(service);
     }
+    if (auto fits = check_dumbpipes(rules); !fits) return fits;
     return wire::check_services(offered);
+}
+
+base::Status Forwarder::check_dumbpipes(const ForwardRules& rules) const {
+    constexpr const char* kNeedsOption = ": needs a node that was started with --dumbpipe";
+    for (const auto& [addr, target] : rules.forwards)
+        if (is_dumbpipe_target(target) && !speaks_dumbpipe_)
+            return base::invalid("forward " + addr.text() + " to a ticket" + kNeedsOption);
+    std::map<std::string, std::string> service_of;
+    for (const auto& [service, rule] : rules.exposed)
+        for (const std::string& who : rule.allowed) {
+            if (!who.starts_with(kDumbpipePrefix)) continue;
+            if (!speaks_dumbpipe_) return base::invalid("allow " + who + kNeedsOption);
+            if (const std::string& first = service_of.emplace(who, service).first->second; first != service)
+                return base::invalid("allow " + who + ": a dumbpipe cannot choose between '" + first + "' and '" +
+                                     service + "'; use a key for each");
+        }
+    return {};
 }
 
 base::Status Forwarder::listen() {
@@ -102,7 +120,7 @@ std::vector<std::string> Forwarder::warnings(const std::string& service, const E
     const stack::Caller self = stack::caller_of(host_.stack(), host_.stack().id());
     std::vector<std::string> out;
     for (const std::string& who : rule.allowed) {
-        if (base::EndpointId::parse(who)) continue;
+        if (base::EndpointId::parse(who) || who.starts_with(kDumbpipePrefix)) continue;
         if (!self.is_vouched)
             out.push_back(service + ": the mesh is open, so anybody can call itself " + who +
                           "; allow ids, or close the mesh");
@@ -118,11 +136,13 @@ const ExposeRule* Forwarder::rule_for(std::string_view name) const {
     return found == rules_.exposed.end() ? nullptr : &found->second;
 }
 
-bool Forwarder::is_permitted(const Connection& connection) const {
+bool Forwarder::is_permitted(const Key& key, const Connection& connection) const {
     if (connection.row.side == stack::StreamSide::ours)
         return !connection.listener || rules_.forwards.contains(*connection.listener);
     const ExposeRule* rule = rule_for(connection.row.name);
-    return rule != nullptr && rule->allows(*connection.row.peer);
+    if (rule == nullptr) return false;
+    const stack::Caller& caller = *connection.row.peer;
+    return std::holds_alternative<quic::ConnectionRef>(key) ? rule->allows_dumbpipe(caller.id) : rule->allows(caller);
 }
 
 }  // namespace grapevine::io

@@ -6,8 +6,6 @@
 #include <sys/socket.h>
 
 #include "io/forward/stream_sockets.hpp"
-#include "io/host.hpp"
-#include "stack/services.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -26,9 +24,8 @@ std::string reason_of(const stack::StreamOver& over) {
 
 }  // namespace
 
-Tunnel::Tunnel(Host& host, stack::ByteStreamRef stream, Fd socket, base::Bytes first, Ended ended)
-    : host_(host),
-      runtime_(host.runtime()),
+Tunnel::Tunnel(Runtime& runtime, TunnelStream& stream, Fd socket, base::Bytes first, Ended ended)
+    : runtime_(runtime),
       stream_(stream),
       socket_(std::move(socket)),
       ended_(std::move(ended)),
@@ -68,18 +65,16 @@ void Tunnel::on_event(stack::ByteStreamEvent& event) {
 
 // One byte more than fits is read: the stream tells of room only after it has refused something.
 void Tunnel::read_socket() {
-    services::Carriers& streams = host_.stack().services()->streams;
     const auto buffer = runtime_.scratch(kTunnelReadMax);
     const ssize_t got =
-        ::recv(socket_.get(), buffer.data(), std::min(kTunnelReadMax, streams.send_state(stream_).room + 1), 0);
+        ::recv(socket_.get(), buffer.data(), std::min(kTunnelReadMax, stream_.send_state().room + 1), 0);
     if (got > 0) return write_stream(buffer.first(static_cast<std::size_t>(got)));
     const int error = got < 0 ? errno : error_;
     if (error == EAGAIN || error == EINTR) return;
     has_read_all_ = true;
     pause_reading();
     if (error != 0) return on_socket_error(error);
-    (void)streams.write(stream_, {}, node::Last::yes, host_.now());
-    host_.touch();
+    stream_.write({}, node::Last::yes);
 }
 
 void Tunnel::pause_reading() {
@@ -96,11 +91,8 @@ std::size_t Tunnel::waiting() const {
     return bytes - written_;
 }
 
-// If the stream fails, StreamOver follows.
 void Tunnel::write_stream(base::ByteView data) {
-    const std::size_t taken =
-        host_.stack().services()->streams.write(stream_, data, node::Last::no, host_.now()).value_or(0);
-    host_.touch();
+    const std::size_t taken = stream_.write(data, node::Last::no);
     sent_ += taken;
     if (taken == data.size()) return;
     to_stream_.assign(data.begin() + static_cast<std::ptrdiff_t>(taken), data.end());
@@ -117,8 +109,7 @@ void Tunnel::write_socket() {
         const auto taken = static_cast<std::size_t>(took);
         const std::size_t own = std::min(own_bytes_, taken);
         own_bytes_ -= own;
-        host_.stack().services()->streams.consume(stream_, taken - own, host_.now());
-        host_.touch();
+        stream_.consume(taken - own);
         written_ = taken == piece.size() ? 0 : written_ + taken;
         if (taken == piece.size()) to_socket_.pop_front();
     }
@@ -131,20 +122,19 @@ void Tunnel::write_socket() {
 void Tunnel::on_socket_error(int error) {
     if (error_ != 0) return;
     error_ = error;
-    reset_when_sent(host_.now() + kLastBytesMax);
+    reset_when_sent(runtime_.now() + kLastBytesMax);
 }
 
 void Tunnel::reset_when_sent(base::TimePoint latest) {
-    const bool is_sent = has_read_all_ && host_.stack().services()->streams.send_state(stream_).unacknowledged == 0;
-    if (is_sent || host_.now() >= latest) return end("reset at this end: " + errno_text(error_));
-    task_ = runtime_.at(host_.now() + kLastBytesPoll, kLastBytesPoll, [this, latest] { reset_when_sent(latest); });
+    const bool is_sent = has_read_all_ && stream_.send_state().unacknowledged == 0;
+    if (is_sent || runtime_.now() >= latest) return end("reset at this end: " + errno_text(error_));
+    task_ = runtime_.at(runtime_.now() + kLastBytesPoll, kLastBytesPoll, [this, latest] { reset_when_sent(latest); });
 }
 
 void Tunnel::end(std::string error) {
     runtime_.unwatch(watch_);
     runtime_.cancel(task_);
-    host_.stack().services()->streams.reset(stream_, static_cast<std::uint32_t>(TunnelReset::by_program), host_.now());
-    host_.touch();
+    stream_.close(TunnelReset::by_program, error);
     task_ = runtime_.defer([ended = std::exchange(ended_, nullptr), why = std::move(error)] { ended(why); });
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Copies bytes between a socket and an open stream by name.
+// Copies bytes between a socket and an open stream.
 //
 // - Each direction ends by itself (half-close). Any other end of one side resets the other.
 // - The socket is read only as far as the stream has room, and the peer gets credit only for what the socket took. So
@@ -12,25 +12,20 @@
 #include <list>
 #include <string>
 
+#include "io/forward/tunnel_stream.hpp"
 #include "io/loop/runtime.hpp"
-#include "stack/stack_types.hpp"
 
 namespace grapevine::io {
 
-class Host;
-
 inline constexpr base::Duration kLastBytesMax = std::chrono::seconds(1);
-
-// The codes with which a forwarder resets a stream.
-enum class TunnelReset : std::uint32_t { by_program = 1, by_rule = 2 };
 
 class Tunnel {
 public:
     // Called once, at the end of a turn; it must destroy this. Empty: both sides have said all.
     using Ended = std::function<void(const std::string& error)>;
 
-    // `first` is written to the socket before all else.
-    Tunnel(Host& host, stack::ByteStreamRef stream, Fd socket, base::Bytes first, Ended ended);
+    // `stream` outlives this. `first` is written to the socket before all else.
+    Tunnel(Runtime& runtime, TunnelStream& stream, Fd socket, base::Bytes first, Ended ended);
     ~Tunnel();
     Tunnel(const Tunnel&) = delete;
     Tunnel& operator=(const Tunnel&) = delete;
@@ -52,9 +47,8 @@ private:
     void reset_when_sent(base::TimePoint latest);
     void end(std::string error);
 
-    Host& host_;
     Runtime& runtime_;
-    stack::ByteStreamRef stream_;
+    TunnelStream& stream_;
     Fd socket_;
     Ended ended_;
     WatchId watch_;
