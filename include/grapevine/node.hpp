@@ -109,7 +109,7 @@ struct NodeOptions {
     /// (docs/delivery.md).
     std::uint32_t stream_memory_mib = 512;
     /// Speak the protocol of n0's dumbpipe, too, also in a closed mesh. Rules of `forwarding` may then allow
-    /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/forwarding.md). It takes one of the places of `alpns`.
+    /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/forwarding.md). It counts as one of `alpns`.
     bool dumbpipe = false;
     ForwardingOptions forwarding{};
 };

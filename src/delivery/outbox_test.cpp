@@ -115,7 +115,8 @@ TEST_F(OutboxTest, ARefusalIsTriedElsewhereAndEndsWhenAllRefuse) {
     EXPECT_EQ(pick<SendDeliver>().at(0).frame.copy, wire::MessageCopy::first);
     ends(kB, outcome(1, wire::OutcomeCode::refused, "no handler"));
     resolved(3, {{kA}, {kB}});
-    EXPECT_EQ(out, (OutboxEffects{Finished{seq(1), Ending::refused, Handled::no, kB, 2, {}, "mesh1.broker"}}));
+    const base::Bytes reason = base::to_bytes("no handler");
+    EXPECT_EQ(out, (OutboxEffects{Finished{seq(1), Ending::refused, Handled::no, kB, 2, reason, "mesh1.broker"}}));
 }
 
 TEST_F(OutboxTest, ABusyPeerIsTriedAgainAfterAPause) {

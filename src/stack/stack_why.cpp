@@ -72,6 +72,15 @@ bool has_relay(const std::vector<WhyAddress>& addresses) {
     });
 }
 
+// The likely cause if a peer that runs answers at none of these addresses.
+ObstacleKind cause_of_silence(const std::vector<WhyAddress>& addresses, const paths::OwnAddresses& own) {
+    std::vector<paths::Candidate> direct;
+    for (const WhyAddress& address : addresses)
+        if (std::holds_alternative<base::SocketAddr>(address.candidate.addr)) direct.push_back(address.candidate);
+    if (obstacle_of(direct, nullptr, own) == ObstacleKind::other_version) return ObstacleKind::other_version;
+    return has_relay(addresses) ? ObstacleKind::relay_silent : ObstacleKind::filtered;
+}
+
 // In a hole punch a peer names the next ports of its router (paths/observed_addresses.hpp), which are not told apart
 // from others: they are a little above one that is known.
 bool is_predicted(const paths::PathRow& path, const Why& why) {
@@ -192,7 +201,7 @@ bool Stack::Impl::knows_relay() const {
 }
 
 Obstacle Stack::Impl::obstacle_to_dials(const Why& why, base::TimePoint now) const {
-    auto addrs = node_.addresses(*why.id, now);
+    const auto addrs = node_.addresses(*why.id, now);
     Obstacle out{obstacle_of(addrs, why.history ? &*why.history : nullptr, node_.address_book().own()),
                  unanswered(why, node_.relay_addrs(), now)};
     if (out.tried.empty()) return {};
@@ -200,11 +209,8 @@ Obstacle Stack::Impl::obstacle_to_dials(const Why& why, base::TimePoint now) con
     const bool is_alive = why.row ? why.row->suspected_by.empty() : is_elsewhere;
     const bool is_vague = out.kind == ObstacleKind::silent || out.kind == ObstacleKind::other_network;
     if (!is_alive || !is_vague) return out;
-    std::erase_if(addrs, [](const auto& one) { return std::holds_alternative<wire::RelayUrl>(one.addr); });
-    if (obstacle_of(addrs, nullptr, node_.address_book().own()) == ObstacleKind::other_version)
-        out.kind = ObstacleKind::other_version;
-    else if (has_relay(why.addresses))
-        out.kind = ObstacleKind::relay_silent;
+    if (const auto cause = cause_of_silence(why.addresses, node_.address_book().own()); cause != ObstacleKind::filtered)
+        out.kind = cause;
     else if (why.row && node_.observed().is_behind_nat() && !knows_relay())
         out.kind = ObstacleKind::no_relay;
     else if (!was_refused(*why.history))
@@ -217,7 +223,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     if (why.acquaintance == Acquaintance::gone) return obstacle_to_former_member(*why.history);
     const auto active = peer_paths_.active(id);
     if (!active) return obstacle_to_dials(why, now);
-    Obstacle silent{has_relay(why.addresses) ? ObstacleKind::relay_silent : ObstacleKind::filtered, {}};
+    Obstacle silent{cause_of_silence(why.addresses, node_.address_book().own()), {}};
     bool is_silent = false;
     for (const WhyPath& path : why.paths) {
         if (path.row.is_narrow)

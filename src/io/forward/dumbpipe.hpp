@@ -1,8 +1,8 @@
 #pragma once
 
-// The protocol of n0's dumbpipe 0.40. Each forwarded connection is a QUIC connection of its own. Whoever dialled opens one
-// bidirectional stream and writes kDumbpipeGreeting; all other bytes are those of the programs. Nothing names a service,
-// and there is no answer, so a refusal is the reason with which the connection is closed.
+// The protocol of n0's dumbpipe 0.40. Each forwarded connection is a QUIC connection of its own. Whoever dialled
+// opens one bidirectional stream and writes kDumbpipeGreeting; all other bytes are those of the programs. Nothing names
+// a service, and there is no answer, so a refusal is the reason with which the connection is closed.
 
 #include <optional>
 #include <string_view>
