@@ -76,7 +76,7 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     bool ping = std::exchange(ping_wanted_, false) && established_;
     if (std::exchange(is_resumed_, false) || is_found_again(now)) {
         ping = true;
-        if (ngtcp2_conn_get_cwnd_left(conn_) == 0) jump_to_probe(batch, now);
+        if (bytes_in_flight() > 0) jump_to_probe(batch, now);
         if (ending_) return;
     }
     ngtcp2_tstamp ts = stamp(now);
@@ -147,9 +147,10 @@ bool Connection::is_found_again(base::TimePoint now) {
     return established_;
 }
 
-// With a full congestion window, ngtcp2 sends nothing but its probe (RFC 9002 section 6.2.4), and waits for that twice
-// as long each time that one is lost. On a new path the wait makes no sense, but nothing shortens it. So the clock of
-// this connection jumps to its end, and is ahead from then on.
+// If lost packets fill a window, ngtcp2 finds that out only by its probe (RFC 9002 section 6.2.4), and waits for that
+// twice as long each time that one is lost. A PING is no substitute: it is left out beside an acknowledgement. On a new
+// path the wait makes no sense, but nothing shortens it. So the clock of this connection jumps to its end, and is ahead
+// from then on.
 void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
     const std::uint64_t before = bytes_in_flight();
     for (int timer = 0; timer < kTimersMax && bytes_in_flight() == before; ++timer) {

@@ -246,25 +246,27 @@ TEST(Migration, APeerThatStaysQuietIsNotFlooded) {
 }
 
 // A probe that was lost on the old path is no reason to wait for the next one, which would be 0.8 s later here.
-TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
+void expect_stream_goes_on_at_once(std::size_t window) {
     World world;
-    Host& client = world.add();
-    Host& server = world.add();
+    Config config = World::default_config();
+    config.limits.stream_window_bytes = config.limits.send_buffer_bytes = window;
+    Host& client = world.add(config);
+    Host& server = world.add(config);
     const auto other = base::SocketAddr::v4(10, 1, 0, 2, 4000);
     server.addrs.push_back(other);
     const auto ref = client.dial(server);
     ASSERT_TRUE(world.run([&] { return both_connected(client, server); }));
     const StreamRef stream = client.endpoint->open_stream(ref, Direction::unidirectional).value();
     client.send_all(ref, stream, random_bytes(world.rng, 50'000'000));
-    world.link.loss = 0.01;  // So that it is the congestion window that is full, and not the stream's.
-    world.run_for(500ms);
-    world.link.loss = 0;
+    server.endpoint->steer(client.key.id(), {{}, client.addrs[0], 1200});
+    world.run_for(250ms);
     const auto& received = server.received.begin()->second.data;
     ASSERT_GT(received.size(), 100'000U);
     base::TimePoint probed = world.now;
+    bool is_back = false;  // The server finds its path later, and then says something.
     world.filter = [&](const Host& from, const base::SocketAddr& to, base::ByteView) {
         if (&from == &client && to != other) probed = world.now;
-        return &from != &client || to == other;
+        return &from == &client ? to == other : is_back;
     };
     world.run_for(600ms);
     const base::TimePoint last = probed;
@@ -272,11 +274,6 @@ TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
     const std::size_t before = received.size();
     const base::TimePoint found = world.now;
     client.endpoint->steer(server.key.id(), {{}, other, 1200});
-    bool is_back = false;  // The server finds its path later, and then says something.
-    const auto to_client = world.filter;
-    world.filter = [&](const Host& from, const base::SocketAddr& to, base::ByteView payload) {
-        return to_client(from, to, payload) && (&from != &server || is_back);
-    };
     world.run_for(100ms);
     is_back = true;
     server.endpoint->ping(server.connected());
@@ -284,6 +281,11 @@ TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
     EXPECT_LE(world.now - found, 450ms);
     world.run_for(5s);
     EXPECT_TRUE(client.seen<Closed>().empty());
+}
+
+TEST(Migration, AStreamGoesOnAtOnceWhenAnotherPathIsFound) {
+    expect_stream_goes_on_at_once(16'000'000);
+    expect_stream_goes_on_at_once(100'000);  // The window of the stream is full.
 }
 
 TEST(Migration, AnAddressThatCannotBeValidatedGetsLittleAndTheOldOneComesBack) {
