@@ -106,7 +106,7 @@ def ssh(link, *words):
     Path('/run/sshd').mkdir(exist_ok=True)
     return '127.0.0.1', [
         link.start(SERVER, '/usr/sbin/sshd', '-D', '-f', '/dev/null', '-h', key, f'-oAuthorizedKeysFile={key}.pub', '-oStrictModes=no'),
-        link.start(CLIENT, 'ssh', '-N', '-F', 'config', *words, *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), ADDRESSES[SERVER])]
+        link.start(CLIENT, 'ssh', '-N', '-F', link.folder / 'config', *words, *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), ADDRESSES[SERVER])]
 
 
 def ssh_relayed(link):

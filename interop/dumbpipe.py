@@ -25,10 +25,17 @@ def start(host, program, *words, key):
         host.popen([program, *words], env={"IROH_SECRET": key}, stdin=subprocess.DEVNULL, stderr=errors)
     if words[0] == "listen-tcp":
         return wait_for(lambda: log.read_text().partition("dumbpipe connect-tcp ")[2].strip(), SECONDS, "a ticket")
-    return wait_for(lambda: host.run(["ss", "-Hltn", f"sport = {PORT}"], capture_output=True).stdout, SECONDS, "it listens")
+    return wait_for(lambda: words[2] in host.run(["ss", "-Hltxn"], capture_output=True, text=True).stdout, SECONDS, "it listens")
 
 
-def exchange(near, far):
+def connect(address):
+    sock = socket.socket(socket.AF_UNIX if isinstance(address, str) else socket.AF_INET)
+    sock.connect(address)
+    sock.settimeout(SECONDS)
+    return sock
+
+
+def exchange(near, far, address=("127.0.0.1", PORT)):
     """Each client sends, half-closes and reads the answer, which comes only when all connections are open."""
     requests = [os.urandom(20_000_000 if k == 0 else 100_000) for k in range(AT_ONCE)]
 
@@ -47,7 +54,7 @@ def exchange(near, far):
     backend.settimeout(SECONDS)
     with backend, ThreadPoolExecutor(2 * AT_ONCE) as pool:
         with near.entered():
-            clients = [socket.create_connection(("127.0.0.1", PORT), SECONDS) for _ in requests]
+            clients = [connect(address) for _ in requests]
         answers = pool.map(ask, clients, requests)
         list(pool.map(answer, [backend.accept()[0] for _ in requests]))
         if not all(answers):
@@ -69,9 +76,13 @@ def run(grapevine, program, _seed, _form):
                 (refused,) = wait_for(lambda: node.answer("connections")["failures"], SECONDS, "a refusal")
             node.answer("expose", "pg", str(BACKEND), "--allow", refused["reason"].split()[-1])
             exchange(theirs, ours)
+            path = str(theirs.home / "port")
+            start(theirs, program, "connect-unix", "--socket-path", path, node.ticket, key=key)
+            for _ in range(2):  # More streams on its one connection than QUIC allows at once.
+                exchange(theirs, ours, path)
         except OSError as error:
             raise Failure(f"{error}: {node.log.read_text()[-500:]}") from error
         wait_for(lambda: not node.answer("connections")["connections"], SECONDS, "all connections end")
         if len(failures := node.answer("connections")["failures"]) > 1:
             raise Failure(f"connections have failed: {failures[1:4]}")
-        return f"{AT_ONCE} connections at once in each direction, half-closed, one of 20 MB; refused until its id was named"
+        return f"{AT_ONCE} connections at once with listen-tcp, connect-tcp and connect-unix, half-closed, one of 20 MB; refused until its id was named"

@@ -76,7 +76,8 @@ constexpr std::array kOtherwise{
     Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
     Covered{"Admission::admits_to_relay Stack::on_relay_up",
             "sim/reach_test.cpp: only there do nodes have connections to relays"},
-    Covered{"Node::set_forwarding Stack::send_state", "tests/forward_test.py: a simulated node has no TCP sockets"},
+    Covered{"Node::set_forwarding Stack::send_state Stack::refuse",
+            "tests/forward*_test.py: a simulated node has no TCP sockets"},
     Covered{"Stack::discover_address", "tests/nat_relay_test.py"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "

@@ -28,6 +28,7 @@ def only_a_rule_for_its_id_lets_a_dumbpipe_into_a_closed_mesh(home):
         db.ask("expose", "pg", backend.address, "--allow", f"dumbpipe:{pipe.id}")
         client, server = backend.pair(port)
         assert carries(client, server)
+        assert all(pipe.ask("why", name)["id"] == db.id for name in (db.ticket, f"dumbpipe:{db.id[:10]}"))
         assert "cannot choose" in db.run("expose", "other", backend.address, "--allow", f"dumbpipe:{pipe.id}")[2]
         db.ask("expose", "pg", free_address(), "--allow", f"dumbpipe:{pipe.id}")
         assert is_reset(port) and last_failure(db)["outcome"] == "backend_refused" and carries(client, server)
@@ -60,6 +61,16 @@ def beyond_the_limit_only_new_connections_fail(home):
         assert all(carries(*pair) for pair in pairs)
 
 
+def a_refused_stranger_uses_up_its_budget(home):
+    port = free_address()
+    with stranger(home, "--dumbpipe") as db, stranger(home, "--dumbpipe", "--forward", f"{port}={db.ticket}"):
+        def is_turned_away():
+            for _ in range(50):
+                is_reset(port)
+            return db.counter("quic.dropped_source_limit") > 0
+        cli.wait_until(is_turned_away, 60, "the stranger's host is limited")
+
+
 def a_node_without_the_option_says_so(home):
     with stranger(home) as plain, stranger(home, "--dumbpipe") as pipe:
         for words in (("forward", free_address(), pipe.ticket), ("dial", pipe.ticket),
@@ -72,4 +83,4 @@ def a_node_without_the_option_says_so(home):
 if __name__ == "__main__":
     sys.exit(cli.main([only_a_rule_for_its_id_lets_a_dumbpipe_into_a_closed_mesh,
                        connections_end_as_their_programs_end_them, beyond_the_limit_only_new_connections_fail,
-                       a_node_without_the_option_says_so]))
+                       a_refused_stranger_uses_up_its_budget, a_node_without_the_option_says_so]))

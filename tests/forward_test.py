@@ -131,6 +131,7 @@ def new_settings_end_only_what_they_forbid(home):
         file.write_text(exposed + f'allow = ["a=m.app", "gone=m"]\nforward = ["{ports[0]}=m.db/a"]')
         db.proc.send_signal(signal.SIGHUP)
         assert all(map(is_reset, ended)) and carries(*kept) and "in use" in db.errors()
+        assert "gone: callers are allowed, but it is not exposed" in db.errors()
         (row,) = db.ask("connections")["connections"]
         assert (row["peer"], row["bytes_received"], row["path"][:10]) == (app.name, 2, "127.0.0.1:"), row
         app.ask("forward", ports[0], "--remove")

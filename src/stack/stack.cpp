@@ -210,6 +210,11 @@ void Stack::close(quic::ConnectionRef connection, std::uint64_t code, std::strin
     impl_->endpoint_.close(connection, code, reason, now);
 }
 
+void Stack::refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now) {
+    impl_->endpoint_.fine(connection, now);
+    close(connection, code, reason, now);
+}
+
 std::optional<quic::ConnectionStats> Stack::connection_stats(quic::ConnectionRef connection) const {
     return impl_->endpoint_.stats(connection);
 }

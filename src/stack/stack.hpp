@@ -140,6 +140,8 @@ public:
     void stop_sending(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
     base::Status send_datagram(quic::ConnectionRef connection, base::ByteView data);
     void close(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
+    // Closes an incoming connection of a stranger. It counts against its host as one that has proven nothing.
+    void refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
     [[nodiscard]] std::optional<quic::ConnectionStats> connection_stats(quic::ConnectionRef connection) const;
 
     [[nodiscard]] const base::EndpointId& id() const;

@@ -79,7 +79,8 @@ int run_services(const cli::Parsed& parsed) {
         }
     });
     if (parsed.has("--json")) return print(boost::json::serialize(object{{"ok", true}, {"services", services}}) + '\n');
-    return print(table_or("nobody in this mesh offers a service", {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
+    return print(
+        table_or("no node that this one knows offers a service", {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
 }
 
 int run_connections(const cli::Parsed& parsed) {

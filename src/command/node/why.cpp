@@ -14,6 +14,8 @@
 #include "command/shared/query.hpp"
 #include "command/shared/terminal.hpp"
 #include "io/control/node_registry.hpp"
+#include "io/forward/forward_rules.hpp"
+#include "wire/addr.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -173,8 +175,14 @@ int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
                       [](const object& answer) { return history_of_peer(inspect_terminal(STDOUT_FILENO), answer); });
 }
 
+// A ticket, or a dumbpipe as rules and `connections` name it, stands for its id.
+std::string subject_of(const std::string& word) {
+    if (const auto ticket = wire::parse_ticket(word)) return ticket->id.hex();
+    return word.substr(word.starts_with(io::kDumbpipePrefix) ? io::kDumbpipePrefix.size() : 0);
+}
+
 int run_one(const cli::Parsed& parsed) {
-    const std::string& about = parsed.positionals[0];
+    const std::string about = subject_of(parsed.positionals[0]);
     if (about.find('/') != std::string::npos) return run_why_service(parsed);
     // Somebody else of its mesh knows more of a node than itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));

@@ -1,15 +1,12 @@
 #include "io/forward/dumbpipe.hpp"
 
-#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "base/encoding.hpp"
 #include "io/host.hpp"
 
 namespace grapevine::io {
-namespace {
-
-constexpr quic::StreamRef kDumbpipeStream{0};  // A client's first bidirectional stream (RFC 9000 section 2.1).
 
 std::string reason_of_close(const quic::CloseReason& reason) {
     if (reason.cause == quic::CloseCause::idle_timeout) return "the dumbpipe was silent for too long";
@@ -19,12 +16,10 @@ std::string reason_of_close(const quic::CloseReason& reason) {
     return "closed at the other end" + (reason.text.empty() ? "" : ": " + base::printable(reason.text, 200));
 }
 
-}  // namespace
-
 void speak_dumbpipe(HostConfig& config) {
     config.dumbpipe = true;
     config.stack.quic.alpns.emplace_back(kDumbpipeAlpn);
-    config.stack.quic.limits.connections_per_peer_max += kDumbpipesMax;
+    config.stack.quic.limits.connections_per_peer_max += 2 * kDumbpipesMax;
     config.stack.mesh->admission.open.emplace_back(kDumbpipeAlpn);
 }
 
@@ -36,17 +31,11 @@ base::Result<std::optional<stack::ByteStreamEvent>> DumbpipeReader::read(quic::E
     if (is_over_) return std::nullopt;
     if (auto* data = std::get_if<quic::StreamData>(&event)) return read_data(*data);
     if (std::holds_alternative<quic::StreamWritable>(event)) return stack::StreamRoom{};
-    if (const auto* opened = std::get_if<quic::StreamOpened>(&event); opened && opened->stream != kDumbpipeStream)
-        return base::fail("the peer has opened a second stream, which a dumbpipe does not");
     if (std::holds_alternative<quic::StreamReset>(event) || std::holds_alternative<quic::StreamStopped>(event))
         return base::fail("reset at the other end");
-    // A dumbpipe that has read our last byte may close the connection without acknowledging it.
-    const auto* closed = std::get_if<quic::Closed>(&event);
-    const bool is_goodbye =
-        closed && closed->reason.cause == quic::CloseCause::application_remote && closed->reason.code == 0;
-    is_over_ = has_finished_ && has_peer_finished_ && (is_goodbye || std::holds_alternative<quic::StreamClosed>(event));
+    if (const auto* closed = std::get_if<quic::Closed>(&event)) return base::fail(reason_of_close(closed->reason));
+    is_over_ = std::holds_alternative<quic::StreamClosed>(event);
     if (is_over_) return stack::StreamOver{};
-    if (closed != nullptr) return base::fail(reason_of_close(closed->reason));
     return std::nullopt;
 }
 
@@ -56,36 +45,36 @@ base::Result<std::optional<stack::ByteStreamEvent>> DumbpipeReader::read_data(qu
         return base::fail("the peer has not begun with dumbpipe's greeting");
     expected_.remove_prefix(greeting.size());
     data.data.erase(data.data.begin(), data.data.begin() + std::ssize(greeting));
-    has_peer_finished_ = data.fin;
     if (data.data.empty() && !data.fin) return std::nullopt;
     return stack::StreamBytes{{}, std::move(data.data), data.fin};
 }
 
 base::Status Dumbpipe::greet() {
-    const auto stream = host_.stack().open_stream(connection_, quic::Direction::bidirectional);
+    const auto stream = host_.stack().open_stream(ref_.connection, quic::Direction::bidirectional);
     if (stream && write(base::as_bytes(kDumbpipeGreeting), node::Last::no) == kDumbpipeGreeting.size()) return {};
     return base::fail("the peer takes no stream");
 }
 
 std::size_t Dumbpipe::write(base::ByteView data, node::Last last) {
     host_.touch();
-    const auto taken = host_.stack().write(connection_, kDumbpipeStream, data, last == node::Last::yes);
-    if (last == node::Last::yes && taken == data.size()) reader_.on_finished();
-    return taken.value_or(0);
+    return host_.stack().write(ref_.connection, ref_.stream, data, last == node::Last::yes).value_or(0);
 }
 
 void Dumbpipe::consume(std::size_t bytes) {
     host_.touch();
-    host_.stack().consume(connection_, kDumbpipeStream, bytes);
+    host_.stack().consume(ref_.connection, ref_.stream, bytes);
 }
 
 quic::SendState Dumbpipe::send_state() const {
-    return host_.stack().send_state(connection_, kDumbpipeStream);
+    return host_.stack().send_state(ref_.connection, ref_.stream);
 }
 
-void Dumbpipe::close(TunnelReset code, std::string_view reason) {
-    host_.touch();
-    host_.stack().close(connection_, reader_.is_over() ? 0 : static_cast<std::uint64_t>(code), reason, host_.now());
+void Dumbpipe::close(TunnelReset code) {
+    const std::uint64_t number = reader_.is_over() ? 0 : static_cast<std::uint64_t>(code);
+    host_.stack().reset_stream(ref_.connection, ref_.stream, number);
+    host_.stack().stop_sending(ref_.connection, ref_.stream, number);
+    consume(SIZE_MAX);  // Only then may the peer open another stream in its place.
+    if (origin_ == quic::Origin::outgoing) host_.stack().close(ref_.connection, number, "", host_.now());
 }
 
 }  // namespace grapevine::io

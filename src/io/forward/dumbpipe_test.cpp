@@ -36,25 +36,22 @@ TEST(Dumbpipe, TheGreetingIsDroppedWhereverItIsCut) {
 }
 
 TEST(Dumbpipe, AnythingElseIsAnError) {
-    for (const quic::Event& event : std::initializer_list<quic::Event>{
-             piped("help"), piped("hell", node::Last::yes), quic::StreamOpened{{}, {4}}, quic::StreamOpened{{}, {2}},
-             quic::StreamReset{}, quic::StreamStopped{}, closed_by_peer(0)}) {
+    for (const quic::Event& event :
+         std::initializer_list<quic::Event>{piped("help"), piped("hell", node::Last::yes), quic::StreamReset{},
+                                            quic::StreamStopped{}, closed_by_peer(0)}) {
         DumbpipeReader reader(quic::Origin::incoming);
         EXPECT_TRUE(told(reader, event).starts_with("error")) << event.index();
     }
 }
 
-TEST(Dumbpipe, ACloseIsAnOrderlyEndOnlyAfterBothSidesHaveFinished) {
-    DumbpipeReader half(quic::Origin::outgoing);
-    told(half, piped("", node::Last::yes));
-    DumbpipeReader whole = half;
-    whole.on_finished();
-    DumbpipeReader refused = whole, acknowledged = whole;
-    EXPECT_EQ(told(half, closed_by_peer(0)), "error: closed at the other end");
-    EXPECT_EQ(told(refused, closed_by_peer(2, "why")), "error: closed at the other end: why");
-    EXPECT_EQ(told(whole, closed_by_peer(0)), "over");
-    EXPECT_EQ(told(acknowledged, quic::StreamClosed{}), "over");
-    EXPECT_EQ(told(acknowledged, closed_by_peer(2)), "");
+// A peer that is stopped closes with code 0 too, however much of our data it has.
+TEST(Dumbpipe, ACloseIsAFailureUntilAllIsAcknowledged) {
+    DumbpipeReader reader(quic::Origin::outgoing);
+    told(reader, piped("", node::Last::yes));
+    EXPECT_EQ(told(reader, closed_by_peer(0)), "error: closed at the other end");
+    EXPECT_EQ(told(reader, closed_by_peer(2, "why")), "error: closed at the other end: why");
+    EXPECT_EQ(told(reader, quic::StreamClosed{}), "over");
+    EXPECT_EQ(told(reader, closed_by_peer(2)), "");
 }
 
 }  // namespace

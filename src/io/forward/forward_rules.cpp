@@ -43,8 +43,10 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     if (parts && !parts->digits.empty())
         return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
     if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
-    // No error otherwise: whoever deletes only the service from the settings wants it gone.
-    if (rule != rules.exposed.end())
+    if (auto named = wire::check_services({service}); !named) return named;
+    if (rule == rules.exposed.end())  // No error: whoever deletes only the service from the settings wants it gone.
+        rules.allowed_in_vain.insert(service);
+    else
         rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
     return {};
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ struct ExposeRule {
 struct ForwardRules {
     std::map<std::string, ExposeRule, std::less<>> exposed;  // By service.
     std::map<StreamAddr, std::string> forwards;              // To "mesh.type/service", or a ticket.
+    std::set<std::string> allowed_in_vain;                   // Services with callers, but no backend.
 };
 
 // The values of the settings with these names.

@@ -1,5 +1,7 @@
 #include "io/forward/forwarder.hpp"
 
+#include <algorithm>
+
 #include <sys/socket.h>
 
 #include "base/encoding.hpp"
@@ -57,7 +59,12 @@ std::pair<ForwardEnd, std::string> cause_of_failure(const Host& host, const deli
 }
 
 void remember(std::list<ForwardedRow>& rows, ForwardedRow row) {
-    if (rows.size() == Forwarder::kFailuresKept) rows.pop_front();
+    if (rows.size() == Forwarder::kFailuresKept) {
+        const auto uninvited = std::ranges::find_if(rows, [](const ForwardedRow& old) {
+            return old.side == stack::StreamSide::theirs && old.end == ForwardEnd::not_allowed;
+        });
+        rows.erase(uninvited == rows.end() ? rows.begin() : uninvited);
+    }
     rows.push_back(std::move(row));
 }
 
@@ -93,17 +100,7 @@ Forwarder::Forwarder(Host& host, const HostConfig& config)
       speaks_dumbpipe_(config.dumbpipe) {}
 
 bool Forwarder::on_event(stack::Event& event) {
-    if (auto* of_quic = std::get_if<stack::AppEvent>(&event)) {
-        const auto* connected = std::get_if<quic::Connected>(of_quic);
-        const quic::ConnectionRef key = std::visit([](const auto& e) { return e.connection; }, *of_quic);
-        if (connections_.contains(key))
-            on_dumbpipe_event(key, *of_quic);
-        else if (speaks_dumbpipe_ && connected != nullptr && is_call_of_dumbpipe(*connected))
-            accept_dumbpipe(*connected);
-        else
-            return false;
-        return true;
-    }
+    if (auto* of_quic = std::get_if<stack::AppEvent>(&event)) return speaks_dumbpipe_ && on_quic_event(*of_quic);
     if (auto* bytes = std::get_if<stack::ByteStreamEvent>(&event)) {
         const auto found = connections_.find(std::visit([](const auto& e) { return e.stream; }, *bytes));
         if (found == connections_.end() || !found->second.tunnel) return false;
@@ -224,7 +221,7 @@ void Forwarder::end(Key key, ForwardEnd how, const std::string& reason) {
     Connection connection = std::move(connections_.extract(key).mapped());
     unread_ -= connection.unread;
     if (!connection.tunnel) connection.stream->refuse(reason);
-    connection.stream->close(TunnelReset::by_rule, reason);
+    connection.stream->close(TunnelReset::by_rule);
     record(connection, how, reason);
 }
 

@@ -10,7 +10,7 @@
 //     left out, and does not keep the others from taking effect: one of them may withdraw access.
 //  3. Rules that commands add are kept beside those of the settings, and win over them.
 //  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
-//     among the last kFailuresKept.
+//     among the last kFailuresKept. Callers that were not allowed make room there first, since anybody can be one.
 //  5. A dumbpipe cannot name a service. It gets the one whose rule names it, and rules may name it only once.
 //
 // The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
@@ -82,8 +82,7 @@ public:
     void add_counters(std::vector<stack::NamedCounter>& counters) const;
 
 private:
-    // A stream by name, or the connection with a dumbpipe.
-    using Key = std::variant<stack::ByteStreamRef, quic::ConnectionRef>;
+    using Key = std::variant<stack::ByteStreamRef, DumbpipeRef>;
     struct Connection {
         ForwardedRow row;
         std::optional<StreamAddr> listener;   // Of ours, unless it is a dial.
@@ -111,9 +110,15 @@ private:
 
     // forwarder_dumbpipe.cpp
     void dial_dumbpipe(Connection connection);
-    void accept_dumbpipe(const quic::Connected& event);
-    void on_dumbpipe_event(quic::ConnectionRef key, quic::Event& event);
-    [[nodiscard]] bool has_room_for_dumbpipe() const;
+    bool on_quic_event(quic::Event& event);
+    void on_dumbpipe_connected(const quic::Connected& event);
+    void on_dumbpipe_opened(const quic::StreamOpened& event);
+    void on_dumbpipe_closed(quic::ConnectionRef connection, quic::Event& event);
+    void on_dumbpipe_event(DumbpipeRef key, quic::Event& event);
+    void close_forbidden_dumbpipes();
+    // Null: no rule names it.
+    [[nodiscard]] const std::string* service_of_dumbpipe(const base::EndpointId& id) const;
+    [[nodiscard]] bool has_room_for_dumbpipe(stack::StreamSide side) const;
 
     void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<Fd> client,
               const std::string& from);
@@ -137,6 +142,7 @@ private:
     ForwardRules configured_, added_, rules_;  // The last is the two together.
     std::map<StreamAddr, Listening> listeners_;
     std::map<Key, Connection> connections_;
+    std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // That have dialled, and that a rule names.
     std::list<ForwardedRow> failures_, dials_;
     std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // So that those of the next start are others.
     std::array<std::uint64_t, kForwardEnds.size()> ended_{};

@@ -1,6 +1,7 @@
 // How the rules of a forwarder change.
 
 #include <algorithm>
+#include <utility>
 
 #include "io/forward/forwarder.hpp"
 #include "io/host.hpp"
@@ -39,12 +40,16 @@ base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
     ForwardRules rules = overlaid(added, configured);
     if (auto ready = check(rules); !ready) return ready;
     offer(rules);
+    for (const std::string& service : std::exchange(configured.allowed_in_vain, {}))
+        host_.runtime().log().write(LogLevel::warn, "io.expose", "%s: callers are allowed, but it is not exposed",
+                                    service.c_str());
     configured_ = std::move(configured);
     added_ = std::move(added);
     rules_ = std::move(rules);
     for (auto it = connections_.begin(); it != connections_.end();)
         if (const auto& [key, connection] = *it++; !is_permitted(key, connection))
             end(key, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
+    close_forbidden_dumbpipes();
     return listen();
 }
 
@@ -142,7 +147,7 @@ bool Forwarder::is_permitted(const Key& key, const Connection& connection) const
     const ExposeRule* rule = rule_for(connection.row.name);
     if (rule == nullptr) return false;
     const stack::Caller& caller = *connection.row.peer;
-    return std::holds_alternative<quic::ConnectionRef>(key) ? rule->allows_dumbpipe(caller.id) : rule->allows(caller);
+    return std::holds_alternative<DumbpipeRef>(key) ? rule->allows_dumbpipe(caller.id) : rule->allows(caller);
 }
 
 }  // namespace grapevine::io

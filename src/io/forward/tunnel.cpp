@@ -134,7 +134,7 @@ void Tunnel::reset_when_sent(base::TimePoint latest) {
 void Tunnel::end(std::string error) {
     runtime_.unwatch(watch_);
     runtime_.cancel(task_);
-    stream_.close(TunnelReset::by_program, error);
+    stream_.close(TunnelReset::by_program);
     task_ = runtime_.defer([ended = std::exchange(ended_, nullptr), why = std::move(error)] { ended(why); });
 }
 

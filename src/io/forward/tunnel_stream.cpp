@@ -33,7 +33,7 @@ quic::SendState NamedStream::send_state() const {
     return host_.stack().services()->streams.send_state(stream_);
 }
 
-void NamedStream::close(TunnelReset code, std::string_view /*reason*/) {
+void NamedStream::close(TunnelReset code) {
     host_.touch();
     host_.stack().services()->streams.reset(stream_, static_cast<std::uint32_t>(code), host_.now());
 }

@@ -27,7 +27,7 @@ public:
     virtual void consume(std::size_t bytes) = 0;
     [[nodiscard]] virtual quic::SendState send_state() const = 0;
     // Resets it, unless it is over.
-    virtual void close(TunnelReset code, std::string_view reason) = 0;
+    virtual void close(TunnelReset code) = 0;
 };
 
 // A stream by name, on the session with another node.
@@ -40,7 +40,7 @@ public:
     std::size_t write(base::ByteView data, node::Last last) override;
     void consume(std::size_t bytes) override;
     [[nodiscard]] quic::SendState send_state() const override;
-    void close(TunnelReset code, std::string_view reason) override;
+    void close(TunnelReset code) override;
 
 private:
     Host& host_;
