@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/blake3.hpp"
 #include "fabric/duty.hpp"
+#include "quic/flow_control.hpp"
 #include "sim/hostile_peer.hpp"
 #include "wire/delivery.hpp"
 #include "wire/digest.hpp"
@@ -140,16 +142,19 @@ void graft(HostilePeer& peer, HostileLink& link) {
         peer.say(link, wire::BroadcastMessage{wire::Graft{base::MessageId{base::blake3(content)}, {}}});
 }
 
-// STREAM frames (RFC 9000 section 19.8) of one byte each, 8 KiB apart. The stream's first byte never comes.
+// STREAM frames (RFC 9000 section 19.8) of one byte each, 8 KiB apart. The first byte of each stream never comes. They
+// stay within its window, or the connection would end before they cost anything.
 void leave_gaps(HostilePeer& peer, HostileLink& link) {
-    const auto stream = peer.endpoint.open_stream(link.connection, quic::Direction::bidirectional);
-    if (!stream) return;
     base::Bytes frames;
     const auto byte = [](std::int64_t value) { return static_cast<std::uint8_t>(value); };
-    for (std::int64_t offset = 8192; frames.size() < 1000; offset += 8192)
-        frames.insert(frames.end(), {0x0e, byte(0x40 | stream->value >> 8), byte(stream->value), 0x80,
-                                     byte(offset >> 16), byte(offset >> 8), 0, 1, 'x'});
-    peer.inject(link, std::move(frames));
+    while (frames.size() < 900) {
+        const auto stream = peer.endpoint.open_stream(link.connection, quic::Direction::bidirectional);
+        if (!stream) break;
+        for (std::int64_t offset = 8192; std::cmp_less(offset, quic::kFirstStreamWindow); offset += 8192)
+            frames.insert(frames.end(), {0x0e, byte(0x40 | stream->value >> 8), byte(stream->value), 0x80,
+                                         byte(offset >> 16), byte(offset >> 8), 0, 1, 'x'});
+    }
+    if (!frames.empty()) peer.inject(link, std::move(frames));
 }
 
 void garble(HostilePeer& peer, HostileLink& link) {
