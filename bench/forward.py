@@ -60,9 +60,9 @@ class Link(contextlib.ExitStack):
         self.callback(lambda: process.poll() is None and [os.kill(pid, 9) for pid in family_of(process.pid)])
         return process
 
-    def drop(self, what):
-        """Of what comes to the server's host."""
-        self.start(SERVER, 'nft', 'add table ip t; add chain ip t c { type filter hook input priority 0; }; '
+    def drop(self, side, what):
+        """Of what comes to that host."""
+        self.start(side, 'nft', 'add table ip t; add chain ip t c { type filter hook input priority 0; }; '
                    f'add rule ip t c iifname eth0 {what} drop').wait()
 
     def connect(self, address):
@@ -95,22 +95,22 @@ def grapevine(link, *words):
 
 
 def grapevine_relayed(link):
-    link.drop('ip protocol udp')
+    link.drop(SERVER, 'ip protocol udp')
     return grapevine(link, '--serve-relay')
 
 
-def ssh(link, *words):
+def ssh(link, target=(ADDRESSES[SERVER],)):
     key = link.folder / 'key'
     link.start(CLIENT, 'ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key).wait()
     (link.folder / 'config').write_text(f'IdentityFile {key}\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nConnectionAttempts 9')
     Path('/run/sshd').mkdir(exist_ok=True)
     return '127.0.0.1', [
         link.start(SERVER, '/usr/sbin/sshd', '-D', '-f', '/dev/null', '-h', key, f'-oAuthorizedKeysFile={key}.pub', '-oStrictModes=no'),
-        link.start(CLIENT, 'ssh', '-N', '-F', link.folder / 'config', *words, *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), ADDRESSES[SERVER])]
+        link.start(CLIENT, 'ssh', '-N', '-F', link.folder / 'config', *(f'-L{port}:127.0.0.1:{port}' for port in PORTS), *target)]
 
 
 def ssh_relayed(link):
-    return ssh(link, '-J', ADDRESSES[SERVER])
+    return ssh(link, ('-J', ADDRESSES[SERVER], '127.0.0.1'))
 
 
 def nebula_node(link, number, side, **settings):
@@ -132,7 +132,8 @@ def nebula(link):
 
 
 def nebula_relayed(link):
-    link.drop('udp dport 4242')
+    link.drop(SERVER, 'udp dport 4242')
+    link.drop(CLIENT, 'udp sport 4242')
     behind = {'static_host_map': {'198.51.100.3': [f'{ADDRESSES[SERVER]}:4243']}, 'lighthouse': {'hosts': ['198.51.100.3'], 'interval': 1},
               'relay': {'relays': ['198.51.100.3']}}
     return '198.51.100.2', [

@@ -9,12 +9,13 @@ import sys
 import tempfile
 from pathlib import Path
 
+import exact_bytes
 import peers
 from harness import Failure
 from sites import ROUTERS, Sites, pause, wait_for
 
 CHAOS_SECONDS = {"short": 60, "full": 600}
-KAFKA = "4.1.0"
+KAFKA, NATS = "4.1.0", "2.15.2"
 
 
 def debian(package, *programs):
@@ -37,7 +38,10 @@ def fetched(name, command):
 
 
 def nats_programs():
-    return *debian("nats-server", "nats-server"), fetched(
+    go = peers.tool("go", peers.GO_MIN, version="version")
+    server = fetched(f"nats-{NATS}", lambda folder: ["env", f"GOBIN={folder}", "GOTOOLCHAIN=local", go, "install",
+                                                     f"github.com/nats-io/nats-server/v2@v{NATS}"])
+    return server / "nats-server", fetched(
         "nats-py", lambda folder: [sys.executable, "-m", "pip", "install", "--target", folder, "nats-py==2.9.0"])
 
 
@@ -68,7 +72,7 @@ def write_through_chaos(sites, seed, form, write, pattern, read):
     writer.kill()
     writer.wait()
     if lost := acknowledged() - set(wait_for(lambda: sites.run(3, *read), 120, "reading").split()):
-        raise Failure(f"{len(lost)} of {len(acknowledged())} acknowledged writes are lost")
+        raise Failure(f"{len(lost)} of {len(acknowledged())} acknowledged writes are lost, such as {sorted(lost)[:5]}")
     return f"all {len(acknowledged())} acknowledged writes read back after {faults} faults; seed {seed}"
 
 
@@ -172,6 +176,7 @@ def ssh(grapevine, programs, _seed, _form):
 
 
 SCENARIOS = {
+    "engine-bytes": (exact_bytes.run, lambda: CHAOS_SECONDS),
     "engine-ssh": (ssh, lambda: debian("openssh-server rsync", "sshd", "ssh", "rsync")),
     "engine-postgres": (postgres, lambda: debian("postgresql", "initdb")),
     "engine-etcd": (etcd, lambda: debian("etcd-server etcd-client", "etcd", "etcdctl")),
