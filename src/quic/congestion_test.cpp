@@ -1,4 +1,4 @@
-// What random loss costs a stream, in virtual time.
+// What loss costs a stream, in virtual time.
 
 #include <gtest/gtest.h>
 
@@ -45,6 +45,35 @@ TEST_F(Congestion, LossOfLightTrafficDoesNotSlowALaterTransfer) {
     world_.link.loss = 0;
     world_.run_for(5s);
     EXPECT_TRUE(arrives(3'000'000, 1s));
+}
+
+// Each retransmission can fall into another outage, while the peer is heard in between.
+TEST(Outages, ShortOnesNeitherEndNorStallAStream) {
+    for (base::Duration outage = 1200ms; outage <= 2400ms; outage += 150ms) {
+        World world;
+        Host& client = world.add();
+        Host& server = world.add();
+        const ConnectionRef connection = client.dial(server);
+        ASSERT_TRUE(world.run([&] { return !client.seen<Connected>().empty() && !server.seen<Connected>().empty(); }));
+        const StreamRef stream = client.endpoint->open_stream(connection, Direction::bidirectional).value();
+        client.endpoint->isolate(connection, stream);
+        const base::Bytes piece = random_bytes(world.rng, 10'000);
+        const auto send_for = [&](base::Duration time) {
+            for (const base::TimePoint end = world.now + time; world.now < end; world.run_for(50ms))
+                (void)client.endpoint->write(connection, stream, piece, false);
+        };
+        send_for(1s);
+        const auto& received = server.received.begin()->second.data;
+        for (int round = 0; round < 8; ++round) {
+            world.link.loss = 1;
+            send_for(outage);
+            world.link.loss = 0;
+            const std::size_t before = received.size();
+            server.endpoint->ping(server.connected());
+            send_for(1s);
+            ASSERT_GT(received.size(), before) << outage / 1ms << " ms, round " << round;
+        }
+    }
 }
 
 }  // namespace

@@ -137,20 +137,21 @@ std::uint64_t Connection::bytes_in_flight() const {
     return info.bytes_in_flight;
 }
 
-// The peer was silent, another path was taken, and the peer is heard: once after each silence. Before it is heard, it
-// may still acknowledge by the old path, since each side finds the new one by itself.
+// The peer was silent and is heard again, but on another path or without an acknowledgement: once after each silence.
+// Before it is heard, it may still acknowledge by the old path, since each side finds the new one by itself.
 bool Connection::is_found_again(base::TimePoint now) {
     if (quiet_at_ && now - *quiet_at_ > kSilenceMax) quiet_at_.reset();
-    if (!quiet_at_ || !is_elsewhere_ || last_received_ <= *quiet_at_) return false;
+    if (!quiet_at_ || last_received_ <= *quiet_at_) return false;
+    if (!is_elsewhere_ && acknowledged_at_ > *quiet_at_) return false;
     quiet_at_.reset();
     is_elsewhere_ = false;
     return established_;
 }
 
 // If lost packets fill a window, ngtcp2 finds that out only by its probe (RFC 9002 section 6.2.4), and waits for that
-// twice as long each time that one is lost. A PING is no substitute: it is left out beside an acknowledgement. On a new
-// path the wait makes no sense, but nothing shortens it. So the clock of this connection jumps to its end, and is ahead
-// from then on.
+// twice as long each time that one is lost. A PING is no substitute: it is left out beside an acknowledgement. Once the
+// peer is heard, the wait makes no sense, but nothing shortens it. So the clock of this connection jumps to its end,
+// and is ahead from then on.
 void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
     const std::uint64_t before = bytes_in_flight();
     for (int timer = 0; timer < kTimersMax && bytes_in_flight() == before; ++timer) {
@@ -175,11 +176,13 @@ void Connection::note_in_flight(base::TimePoint now) {
 
 void Connection::end_if_stuck(base::TimePoint now) {
     const bool waits = established_ && streams_.next_ready() != nullptr && ngtcp2_conn_get_cwnd_left(conn_) == 0;
+    // It may only wait for a retransmission, after several short outages.
+    const base::Duration limit = has_isolated_streams() ? std::max(kStuckMax, shared_.config.outage_max) : kStuckMax;
     if (!waits)
         stuck_since_.reset();
     else if (!stuck_since_)
         stuck_since_ = now;
-    else if (now - *stuck_since_ >= kStuckMax && last_received_ > *stuck_since_)
+    else if (now - *stuck_since_ >= limit && last_received_ > *stuck_since_)
         close(CloseCause::transport_local, 0, "nothing could be sent", now);
 }
 
