@@ -236,7 +236,7 @@ TEST(PacketBatch, JoinsEqualPacketsToOnePlace) {
     Destination two = here;
     two.add(base::SocketAddr::v4(10, 0, 0, 2, 1));
     PacketBatch batch(sink, counters);
-    for (const std::size_t bytes : {1000, 1000, 400})
+    for (const std::size_t bytes : {1000U, 1000U, 400U})
         batch.commit(bytes, here);
     batch.commit(500, here);
     batch.commit(1000, here);

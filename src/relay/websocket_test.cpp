@@ -81,7 +81,7 @@ TEST(WebSocket, AMessageInFragmentsHasTheSameLimit) {
 TEST(WebSocket, PiecesMakeNoDifference) {
     base::Rng rng(7);
     base::Bytes stream;
-    for (const std::size_t size : {0, 1, 125, 126, 127, 65535, 65536, 3000}) {
+    for (const std::size_t size : {0U, 1U, 125U, 126U, 127U, 65535U, 65536U, 3000U}) {
         base::Bytes payload(size, 0);
         rng.fill(payload);
         append_masked(WebSocketOpcode::binary, base::ByteView(payload).first(size / 3),
@@ -89,12 +89,12 @@ TEST(WebSocket, PiecesMakeNoDifference) {
     }
     const auto whole = messages_of(WebSocketReads::clients, stream, stream.size());
     ASSERT_EQ(whole.size(), 8U);
-    for (const std::size_t piece : {1, 2, 13, 4096, 65536})
+    for (const std::size_t piece : {1U, 2U, 13U, 4096U, 65536U})
         EXPECT_EQ(messages_of(WebSocketReads::clients, stream, piece), whole) << piece;
 }
 
 TEST(WebSocket, AClientsMessageIsSentOnFromItsPlace) {
-    for (const std::size_t size : {0, 125, 126, 65535, 65536}) {
+    for (const std::size_t size : {0U, 125U, 126U, 65535U, 65536U}) {
         const std::string text(size, 'x');
         base::Bytes stream;
         append_masked(WebSocketOpcode::binary, {}, base::as_bytes(text), {9, 8, 7, 6}, stream);
