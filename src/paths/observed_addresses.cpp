@@ -39,8 +39,18 @@ std::string_view name(NatMapping mapping) {
     return index < kNames.size() ? kNames[index] : "unknown";
 }
 
+void ObservedAddresses::set_local(std::span<const base::SocketAddr> local) {
+    const auto is_present = [&](const base::SocketAddr& ip) { return std::ranges::count(local, ip, ip_of) != 0; };
+    std::vector<base::SocketAddr> lost;
+    for (const base::SocketAddr& addr : local_)
+        if (is_private(addr) && !is_present(ip_of(addr))) lost.push_back(ip_of(addr));
+    if (!lost.empty()) lost_ = std::move(lost);
+    std::erase_if(lost_, is_present);
+    local_.assign(local.begin(), local.end());
+}
+
 void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage) {
-    if (!can_be_a_node(address) || is_relayed(address)) return;
+    if (!can_be_a_node(address) || is_relayed(address) || std::ranges::count(lost_, ip_of(address)) != 0) return;
     // The relay may be this very peer, and one vantage point must not count as two. Nor does the relay tell of changes.
     if (by != kSeenByRelay && !is_inside(address))
         std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });

@@ -14,6 +14,7 @@
 //  3. An address is announced to everybody if all reports agree on its port, even if there is only one. A peer that is
 //     about to punch a hole is also told the next kPredictedPorts ports, if the NAT is sequential or if a single report
 //     leaves that open.
+//  4. A report of a private address that this machine has lost was under way while it moved, and is ignored.
 
 #include <algorithm>
 #include <array>
@@ -62,7 +63,7 @@ public:
     void forget(const base::EndpointId& by);
     // Where this node listens: as it announces it, and on this machine.
     void set_own(std::span<const base::SocketAddr> own) { own_.assign(own.begin(), own.end()); }
-    void set_local(std::span<const base::SocketAddr> local) { local_.assign(local.begin(), local.end()); }
+    void set_local(std::span<const base::SocketAddr> local);
     // The network changed: what was seen before does not hold any more.
     void clear() { observations_.clear(); }
 
@@ -108,6 +109,7 @@ private:
     std::deque<Observation> observations_;  // Newest last.
     std::vector<base::SocketAddr> own_;
     std::vector<base::SocketAddr> local_;
+    std::vector<base::SocketAddr> lost_;  // Without ports; of the last change that took any away.
 };
 
 }  // namespace grapevine::paths

@@ -42,6 +42,21 @@ TEST_F(ObservedAddressesTest, KeepsWhatAPeerSeesByEachIpVersion) {
     EXPECT_EQ(observed_.to_announce(), (std::vector{outside(6000), v6}));
 }
 
+// Rule 4.
+TEST_F(ObservedAddressesTest, ALateReportOfAnAddressThatTheMachineHasLostIsNoNat) {
+    const std::vector moved{base::SocketAddr::v4(192, 168, 7, 5, 4000)};
+    observed_.set_local(kOwn);
+    observed_.set_local({});
+    observed_.set_local(moved);
+    observed_.set_own(moved);
+    observed_.observe(observer(1), kOwn.front());
+    EXPECT_TRUE(observed_.to_announce().empty());
+
+    observed_.set_local(kOwn);
+    observed_.observe(observer(1), kOwn.front());
+    EXPECT_EQ(observed_.mapping(), NatMapping::none) << "the machine is back";
+}
+
 // Five nodes in one home, and one elsewhere.
 TEST_F(ObservedAddressesTest, OnePeerOutsideKnowsMoreOfTheNatThanAllInside) {
     observed_.observe(observer(1), outside(6000));
