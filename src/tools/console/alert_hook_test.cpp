@@ -91,7 +91,7 @@ TEST_F(AlertHookTest, AUrlGetsItAndIsTriedAgain) {
     EXPECT_EQ(requests[0].method, "POST");
     EXPECT_EQ(requests[0].path, "/hook?key=1");
     EXPECT_EQ(requests[0].headers.at("content-type"), "application/json");
-    for (const std::size_t at : {0, 1, 2})
+    for (const std::size_t at : {0U, 1U, 2U})
         EXPECT_EQ(boost::json::parse(requests[at].body).at("text").as_string(), "first");
     EXPECT_EQ(boost::json::parse(requests[3].body).at("text").as_string(), "second");
 }
