@@ -23,6 +23,7 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kGiveUp = 90s;
 constexpr double kIdleRatioMax = 1.3;
+constexpr std::uint64_t kTopicsIdleS = 60;
 
 // What a mass failure has cost.
 struct Outcome {
@@ -67,6 +68,7 @@ public:
                      static_cast<double>(mesh.world().network().counters().packets) / static_cast<double>(nodes), "");
         figures_.add("boot_comparisons_per_node", per_node(mesh, "directory.comparisons"), "");
         if (arguments_.number("--idle") > 0) compare_idle(mesh);
+        if (arguments_.number("--topics") > 0) compare_topics(mesh);
         if (arguments_.number("--lossy") > 0) lose_packets(mesh);
         if (arguments_.number("--mass-failures") > 0) {
             kill_many(mesh, 50, 10s);
@@ -115,6 +117,19 @@ private:
         compare("cpu", large.cpu_us, small.cpu_us, "us/s");
         figures_.add("idle_digests", large.cost.digests, "1/s");
         figures_.add("times_real", 1e6 / large.cpu_us / static_cast<double>(mesh.world().size()), "x");
+    }
+
+    void compare_topics(sim::LargeMesh& mesh) {
+        const Idle without = measure_idle(mesh, kTopicsIdleS);
+        const std::size_t nodes = mesh.world().size();
+        figures_.add("topics_read_s", seconds(mesh.fill_topics(arguments_.number("--topics"), 3, kGiveUp)), "s");
+        mesh.idle(60s);  // Until links have been parked.
+        const Idle with = measure_idle(mesh, kTopicsIdleS);
+        figures_.add("topics", static_cast<double>(nodes * arguments_.number("--topics")), "");
+        figures_.add("topics_ratio_wakeups", with.cost.wakeups / without.cost.wakeups, "");
+        figures_.add("topics_ratio_packets", with.cost.packets / without.cost.packets, "");
+        figures_.add("topics_ratio_bytes", with.cost.bytes / without.cost.bytes, "");
+        figures_.add("topics_ratio_cpu", with.cpu_us / without.cpu_us, "");
     }
 
     void lose_packets(sim::LargeMesh& mesh) {
@@ -172,7 +187,8 @@ private:
 }  // namespace
 }  // namespace grapevine::bench
 
-// --idle, --lossy and --split are in seconds, --deaths and --mass-failures count trials. Zero leaves a part out.
+// --idle, --lossy and --split are in seconds, --deaths and --mass-failures count trials, and --topics is for each
+// node. Zero leaves a part out.
 int main(int argc, char** argv) {
     using namespace grapevine::bench;
     const Arguments arguments = parse_arguments(argc, argv,
@@ -181,6 +197,7 @@ int main(int argc, char** argv) {
                                                  {{"--nodes", 100},
                                                   {"--seed", 1},
                                                   {"--idle", 120},
+                                                  {"--topics", 0},
                                                   {"--lossy", 0},
                                                   {"--deaths", 0},
                                                   {"--split", 0},

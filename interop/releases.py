@@ -1,6 +1,6 @@
 """The programs of the release before, and today's, in one mesh, in one closed mesh and between two meshes of one fabric.
 
-Each node lists all, and messages, questions and publications pass both ways. Then a node is upgraded in its data
+Each node lists all, and messages and questions pass both ways. Then a node is upgraded in its data
 directory, and taken back. Only today's command is used: it must get on with nodes of either release.
 """
 
@@ -109,22 +109,6 @@ def check_messages(senders, receivers):
     return len(pairs)
 
 
-def check_publications(fabric, mesh):
-    """What each publishes, every other one gets."""
-    members = fabric.of(mesh)
-
-    def fetched(node):
-        return json.loads(node.ask("status", "--json").stdout)["counters"]["publications.fetched"]
-
-    before = {node.name: fetched(node) for node in members}
-    for node in members:
-        node.ask("publish", "--quiet", "-", stdin=os.urandom(20_000))
-    for node in members:
-        fabric.wait(lambda n=node: fetched(n) == before[n.name] + len(members) - 1, KNOWN_SECONDS,
-                    f"{node} has what the {len(members) - 1} others published")
-    return len(members)
-
-
 def change_release(fabric, node, release, seeds):
     """The other program takes over the data directory, and with it the identity."""
     was = node.id
@@ -157,11 +141,10 @@ def open_mesh(fabric, today):
         fabric.wait(lambda s=source, t=target: s.ask("request", t, "x", ok=False).returncode == 0, KNOWN_SECONDS,
                     f"{source} reaches {target}")
         requests += 1
-    published = check_publications(fabric, "m1")
     change_release(fabric, old, "today", [new])
     change_release(fabric, old, "before", [new])
     requests += check_messages([old], fabric.of("m1")) + check_messages(fabric.of("m1"), [old])
-    return f"{requests} requests, {published} publications, one upgrade and back"
+    return f"{requests} requests, one upgrade and back"
 
 
 class Authority:

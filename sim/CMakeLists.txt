@@ -6,7 +6,7 @@ if(Python3_FOUND)
     set(table "${CMAKE_CURRENT_SOURCE_DIR}/workload_operations.cpp")
     set(headers "${PROJECT_SOURCE_DIR}/src/stack/stack.hpp" "${PROJECT_SOURCE_DIR}/include/grapevine/node.hpp"
         "${PROJECT_SOURCE_DIR}/include/grapevine/endpoint.hpp")
-    foreach(name IN ITEMS admission/admission lookup/lookup delivery/delivery delivery/carriers publications/publications
+    foreach(name IN ITEMS admission/admission lookup/lookup delivery/delivery delivery/carriers topics/topics
             watch/watch)
         list(APPEND headers "${PROJECT_SOURCE_DIR}/src/services/${name}.hpp")
     endforeach()

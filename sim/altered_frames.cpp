@@ -10,9 +10,10 @@
 #include "wire/delivery.hpp"
 #include "wire/digest.hpp"
 #include "wire/envelope.hpp"
+#include "wire/event_frames.hpp"
+#include "wire/event_holders.hpp"
 #include "wire/frame_splitter.hpp"
 #include "wire/mesh.hpp"
-#include "wire/publication.hpp"
 #include "wire/summary.hpp"
 #include "wire/watch.hpp"
 
@@ -30,7 +31,7 @@ public:
         const base::TopicId topic = rng_.chance(0.2) ? backbone : node::Node::topic_of_mesh(mesh_);
         switch (kind % 16) {
             case 0: return peer_.say(link_, backbone, wire::encode(gossip_of(summary())));
-            case 1: return peer_.say(link_, gossip_of(notice()));
+            case 1:
             case 2:
             case 3:
             case 4: return peer_.say(link_, gossip_of(signed_message()));
@@ -92,7 +93,7 @@ private:
     std::string any_name() {
         switch (rng_.below(6)) {
             case 0: return any_node().id.hex();
-            case 1: return wire::chunk_target(link_.node);
+            case 1: return wire::holders_target(link_.node);
             case 2: return wire::watch_target({link_.node, static_cast<wire::WatchSubject>(rng_.below(2))});
             case 3: return "mesh" + std::to_string(rng_.below(4)) + ".gateway";
             default: return mesh_ + (rng_.chance(0.5) ? ".broker" : ".gateway");
@@ -113,13 +114,9 @@ private:
         claim.presence = rng_.chance(0.1) ? wire::Presence::leaving : wire::Presence::present;
         claim.addrs = any_node().addrs;
         claim.neighbors = {any_node().id};
+        if (rng_.chance(0.2)) claim.holdings = {{rng_.next()}, {rng_.next()}, 1};
         claim.ticket = peer_.ticket;
         return signed_again(kDomain, wire::sign(peer_.key, claim).envelope);
-    }
-    base::Bytes notice() {
-        wire::Notice claim{wire::kNoticeVersion, mesh_, "stranger", rng_.below(100)};
-        claim.ticket = peer_.ticket;
-        return signed_again("grapevine publication 1", wire::sign(peer_.key, claim).envelope);
     }
     base::Bytes summary() {
         wire::Summary claim;
@@ -191,10 +188,27 @@ private:
         } else if (kind == 2) {
             peer_.deliver(link_, altered_frame(rng_.chance(0.5) ? wire::encode(wire::Window{1, 1})
                                                                 : wire::encode(wire::Outcome{})));
+        } else if (rng_.chance(0.3)) {
+            read_logs();
         } else {
-            message.payload = wire::encode(wire::ChunkQuery{});
+            message.payload = wire::encode(wire::HoldersQuery{});
             peer_.deliver(link_, altered_frame(wire::encode(message)));
         }
+    }
+
+    void read_logs() {
+        const wire::LogId log{link_.node, "test"};
+        const wire::Position position{rng_.below(2) * rng_.next(), rng_.below(10)};
+        const std::vector<wire::LogFrame> frames{wire::OpenLogs{static_cast<wire::ReaderRole>(rng_.below(3)), {"**"}},
+                                                 wire::ReadLog{1, log, wire::ReadStart{}},
+                                                 wire::ReadLog{2, log, position},
+                                                 wire::LogKept{log.tenant, {{}, position}},
+                                                 wire::StopRead{2},
+                                                 wire::Park{}};
+        base::Bytes bytes;
+        for (const wire::LogFrame& frame : frames)
+            if (rng_.chance(0.8)) wire::append_frame(bytes, frame);
+        peer_.ask(link_, altered(bytes), false);
     }
 
     // One of the first streams that this side opened.

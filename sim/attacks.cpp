@@ -10,8 +10,8 @@
 #include "sim/hostile_peer.hpp"
 #include "wire/delivery.hpp"
 #include "wire/digest.hpp"
+#include "wire/event_frames.hpp"
 #include "wire/mesh.hpp"
-#include "wire/publication.hpp"
 #include "wire/summary.hpp"
 
 namespace grapevine::sim {
@@ -61,23 +61,20 @@ void accuse(HostilePeer& peer, HostileLink& link) {
     peer.say(link, gossip_of(wire::sign(peer.key, lie).envelope));
 }
 
-// Of content that nobody has.
-base::Bytes notice_of(HostilePeer& peer) {
-    wire::Notice notice{wire::kNoticeVersion, peer.campaign.mesh, "stranger", peer.campaign.rng.next()};
-    peer.campaign.rng.fill(notice.hash);
-    notice.ticket = peer.ticket;
-    return wire::sign(peer.key, std::move(notice)).envelope;
-}
-
-// A digest or a notice, with a signature that was valid until one bit of it changed.
+// A digest with a signature that was valid until one bit of it changed.
 void forge(HostilePeer& peer, HostileLink& link) {
-    base::Bytes envelope = peer.campaign.rng.chance(0.5) ? digest_of(peer) : notice_of(peer);
+    base::Bytes envelope = digest_of(peer);
     envelope[envelope.size() - 40] ^= 1U;
     peer.say(link, gossip_of(envelope));
 }
 
+// Says that it publishes and keeps all topics, and has restarted. It serves nothing.
 void announce(HostilePeer& peer, HostileLink& link) {
-    peer.say(link, gossip_of(notice_of(peer)));
+    wire::Digest digest = std::get<wire::Digest>(wire::open_signed_message(digest_of(peer))->claim);
+    digest.started_unix_ms = peer.unix_ms();
+    digest.holdings.publishes.add("*");
+    digest.holdings.keeps.add("*");
+    peer.say(link, gossip_of(wire::sign(peer.key, digest).envelope));
 }
 
 // By gossip, which drops what it has seen lately, and in a directory exchange, which does not.
@@ -119,19 +116,12 @@ void ask_for_echoes(HostilePeer& peer, HostileLink& link) {
         peer.ask(link, wire::encode(wire::Echo{base::Bytes(wire::kEchoMax, 'x')}));
 }
 
-// Of the publication that is kChunkMax times 'x', if the node has it; now and then on a new stream.
-void ask_for_pieces(HostilePeer& peer, HostileLink& link) {
-    static const base::Blake3Hash kHash = base::blake3(base::Bytes(wire::kChunkMax, 'x'));
-    if (peer.campaign.rng.chance(0.3)) link.deliveries.reset();
-    wire::Deliver request;
-    request.kind = wire::MessageKind::request;
-    request.time_left_ms = 5000;
-    request.name = wire::chunk_target(link.node);
-    request.payload = wire::encode(wire::ChunkQuery{kHash, 0, wire::kChunkMax});
-    for (int piece = 0; piece < 8; ++piece) {
-        request.sequence = wire::MessageSequence{++link.messages};
-        peer.deliver(link, wire::encode(request));
-    }
+// For the node's own log of the tenant "test", from its start.
+void ask_for_events(HostilePeer& peer, HostileLink& link) {
+    base::Bytes frames;
+    wire::append_frame(frames, wire::OpenLogs{wire::ReaderRole::subscriber, {"**"}});
+    wire::append_frame(frames, wire::ReadLog{1, {link.node, "test"}, wire::Position{}});
+    peer.ask(link, frames, false);
 }
 
 // Asks a neighbour again and again for a large message that it gave to it.
@@ -179,7 +169,7 @@ constexpr std::array kAttacks{
     Attack{"false-gateway", Speaks::gossip, Aims::first_node, Reads::all, kLater, join_backbone, claim_mesh},
     Attack{"false-meshes", Speaks::gossip, Aims::first_node, Reads::all, kAlways, join_backbone, invent_mesh},
     Attack{"unread", Speaks::mesh, Aims::first_node, Reads::no_streams, kAlways, introduce, ask_for_echoes},
-    Attack{"unread-replies", Speaks::mesh, Aims::first_node, Reads::no_streams, kAlways, introduce, ask_for_pieces},
+    Attack{"unread-events", Speaks::mesh, Aims::first_node, Reads::no_streams, kAlways, introduce, ask_for_events},
     Attack{"unread-gossip", Speaks::gossip, Aims::first_node, Reads::no_streams, kAlways, join, graft},
     Attack{"gaps", Speaks::mesh, Aims::first_node, Reads::all, kAlways, introduce, leave_gaps},
     Attack{"garble", Speaks::both, Aims::any_node, Reads::gossip, kLater, introduce, garble},

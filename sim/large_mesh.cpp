@@ -4,6 +4,8 @@
 #include <numeric>
 #include <variant>
 
+#include "stack/services.hpp"
+
 namespace grapevine::sim {
 
 namespace {
@@ -98,6 +100,31 @@ std::uint64_t LargeMesh::total(std::string_view figure) const {
     for (const std::size_t node : running())
         sum += world_.counter(node, figure);
     return sum;
+}
+
+std::optional<base::Duration> LargeMesh::fill_topics(std::size_t topics_each, std::size_t subscribers,
+                                                     base::Duration limit) {
+    const auto topics = [this](std::size_t node) -> services::Topics& { return world_.stack(node).services()->topics; };
+    const base::TimePoint began = world_.now();
+    std::vector<services::topics::SubscriptionId> ids;
+    for (std::size_t node = 0; node < nodes_; ++node) {
+        if (node < subscribers)
+            ids.push_back(*topics(node).subscribe({"test/**", {}, {}}, wire::ReaderRole::subscriber, world_.now()));
+        for (std::size_t topic = node * topics_each; topic < (node + 1) * topics_each; ++topic)
+            (void)topics(node).publish("test/" + std::to_string(topic), {}, base::Bytes(100), {}, world_.now());
+        world_.turn(node);
+        world_.run_until(world_.now() + kStartEvery);
+    }
+    for (std::size_t received = 0; received < subscribers * nodes_ * topics_each;) {
+        if (world_.now() - began > limit) return std::nullopt;
+        world_.run_until(world_.now() + kLookEvery);
+        for (std::size_t node = 0; node < subscribers; ++node) {
+            while (const auto item = topics(node).next(ids[node]))
+                received += std::holds_alternative<services::topics::Event>(*item) ? 1U : 0U;
+            world_.turn(node);
+        }
+    }
+    return world_.now() - began;
 }
 
 IdleCost LargeMesh::idle(base::Duration time) {

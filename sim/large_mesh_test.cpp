@@ -38,6 +38,17 @@ TEST(LargeMesh, AnIdleMeshSaysNothingAndANodeCostsWhatOneAmongTenDoes) {
     EXPECT_EQ(many.false_removals(), 0U);
 }
 
+TEST(LargeMesh, IdleTopicsCostNothing) {
+    SettledMesh mesh;
+    mesh.idle(60s);
+    const IdleCost without = mesh.idle(60s);
+    EXPECT_TRUE(mesh.fill_topics(10, 3, 30s));
+    mesh.idle(120s);
+    const IdleCost with = mesh.idle(60s);
+    EXPECT_LT(with.packets, 1.05 * without.packets);
+    EXPECT_LT(with.wakeups, 1.05 * without.wakeups);
+}
+
 TEST(LargeMesh, AMassJoinCostsFewHandshakesAndDigestsAndLeavesFullViews) {
     constexpr std::size_t kNodes = 80;
     SettledMesh mesh(kNodes);

@@ -115,10 +115,10 @@ std::string text_report(const Scenario& scenario, const RunFigures& f, double re
     if (f.rounds > 0)
         out += format("  %-16s %zu: LDH %.2f, RMR %.3f, missed %llu\n", "broadcasts", f.rounds, f.ldh_mean, f.rmr_mean,
                       static_cast<unsigned long long>(f.missed));
-    if (f.requests + f.publications > 0)
-        out += format("  %-16s %llu, unacknowledged %llu; publications %llu, unheard %llu\n", "requests",
+    if (f.requests + f.published > 0)
+        out += format("  %-16s %llu, unacknowledged %llu; events %llu, unheard %llu\n", "requests",
                       static_cast<unsigned long long>(f.requests), static_cast<unsigned long long>(f.unacknowledged),
-                      static_cast<unsigned long long>(f.publications), static_cast<unsigned long long>(f.unheard));
+                      static_cast<unsigned long long>(f.published), static_cast<unsigned long long>(f.unheard));
     if (f.network.relayed > 0)
         out += format("  %-16s %.1f %% of all packets\n", "relayed",
                       100.0 * static_cast<double>(f.network.relayed) / static_cast<double>(f.network.packets));
@@ -148,7 +148,7 @@ std::string json_report(const Scenario& scenario, const RunFigures& f, double re
     line.times("reconciled_ms", f.reconciliations);
     line.count("rounds", f.rounds).number("ldh", f.ldh_mean).number("rmr", f.rmr_mean).count("missed", f.missed);
     line.count("requests", f.requests).count("unacknowledged", f.unacknowledged);
-    line.count("publications", f.publications).count("unheard", f.unheard);
+    line.count("published", f.published).count("unheard", f.unheard);
     line.count("packets", f.network.packets).count("relayed", f.network.relayed);
     line.count("false_deaths", f.false_deaths).count("suspicions", f.suspicions).count("isolated", f.isolated);
     line.number("wakeups_per_second", f.wakes_per_second).number("timers_per_second", f.timers_per_second);

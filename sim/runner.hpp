@@ -42,7 +42,7 @@ struct RunFigures {
     std::size_t rounds = 0;
     std::uint64_t missed = 0;
     std::uint64_t requests = 0, unacknowledged = 0;
-    std::uint64_t publications = 0, unheard = 0;
+    std::uint64_t published = 0, unheard = 0;
     double ldh_mean = 0.0;
     double rmr_mean = 0.0;
     // Per node that ran throughout the measured window, and per second of it.

@@ -64,7 +64,7 @@ private:
     void hear(std::size_t node, const stack::Event& event);
     void request(std::size_t from, std::size_t to, base::Duration within);
     void end_request(const AskedKey& key);
-    void end_publication(const delivery::Announcement& what);
+    void end_subscription(std::size_t node, services::topics::SubscriptionId id, std::size_t author);
     [[nodiscard]] bool is_same_incarnation(std::size_t node, std::uint32_t start) const;
     [[nodiscard]] std::vector<std::size_t> choose(const Targets& targets, std::size_t repetition);
     [[nodiscard]] std::vector<std::size_t> running() const;
@@ -99,8 +99,6 @@ private:
     base::TimePoint measured_since_{};
     std::uint64_t messages_ = 0;
     std::map<AskedKey, Asked> asked_;
-    // Publications: which nodes have not heard them, and in which start of theirs.
-    std::map<delivery::Announcement, std::map<std::size_t, std::uint32_t>> unheard_;
     RunFigures figures_;
 };
 

@@ -1,4 +1,4 @@
-// What the applications of a scenario say to each other: requests and publications. Every node answers each request
+// What the applications of a scenario say to each other: requests and events. Every node answers each request
 // with "done".
 
 #include <algorithm>
@@ -12,8 +12,8 @@ namespace grapevine::sim {
 namespace {
 
 constexpr std::size_t kRequestBytes = 200;
-constexpr std::size_t kPublicationBytes = 5000;  // More than a gossip message has: it is fetched.
-constexpr std::size_t kTrafficNotesMax = 5;      // Of each kind.
+constexpr std::size_t kEventBytes = 5000;
+constexpr std::size_t kTrafficNotesMax = 5;  // Of each kind.
 
 }  // namespace
 
@@ -56,31 +56,38 @@ void Runner::end_request(const AskedKey& key) {
         fail("(request) node " + std::to_string(asked.to) + " did not answer node " + std::to_string(key.first));
 }
 
+// All other nodes of its mesh subscribe to the event's topic, until they have had their time.
 void Runner::act(const PublishStep& step, std::size_t) {
     const auto nodes = running();
     if (nodes.empty()) return;
     const std::size_t author = nodes[world_->rng().index(nodes.size())];
-    base::Bytes content = base::to_bytes("publication " + std::to_string(messages_++));
-    content.resize(kPublicationBytes);
-    ++figures_.publications;
-    const auto what = stacks_->stack(author).services()->publications.publish(std::move(content), world_->now());
-    if (!what) return fail("node " + std::to_string(author) + " cannot publish");
-    for (const std::size_t node : nodes)
-        if (node != author && world_->spec(node).mesh == world_->spec(author).mesh)
-            unheard_[*what][node] = starts_[node];
+    const std::string topic = "test/" + std::to_string(messages_++);
+    ++figures_.published;
+    if (!stacks_->stack(author).services()->topics.publish(topic, {}, base::Bytes(kEventBytes), {}, world_->now()))
+        return fail("node " + std::to_string(author) + " cannot publish");
     stacks_->turn(author);
-    after(step.within, [this, what = *what] { end_publication(what); });
+    for (const std::size_t node : nodes) {
+        if (node == author || world_->spec(node).mesh != world_->spec(author).mesh) continue;
+        const auto id = stacks_->stack(node).services()->topics.subscribe({topic, {}, {}}, wire::ReaderRole::subscriber,
+                                                                          world_->now());
+        if (!id) return fail("node " + std::to_string(node) + " cannot subscribe");
+        stacks_->turn(node);
+        after(step.within, [=, this, start = starts_[node]] {
+            if (is_same_incarnation(node, start)) end_subscription(node, *id, author);
+        });
+    }
 }
 
-void Runner::end_publication(const delivery::Announcement& what) {
-    const auto unheard = std::exchange(unheard_[what], {});
-    unheard_.erase(what);
-    for (const auto& [node, start] : unheard) {
-        if (!is_same_incarnation(node, start)) continue;
-        if (++figures_.unheard <= kTrafficNotesMax && scenario_.expect.unheard_max)
-            fail("(publication) node " + std::to_string(node) + " did not hear what node " +
-                 std::to_string(world_->find(what.author).value_or(world_->size())) + " published");
-    }
+void Runner::end_subscription(std::size_t node, services::topics::SubscriptionId id, std::size_t author) {
+    services::Topics& topics = stacks_->stack(node).services()->topics;
+    bool has_heard = false;
+    while (const auto item = topics.next(id))
+        has_heard = has_heard || std::holds_alternative<services::topics::Event>(*item);
+    topics.unsubscribe(id, world_->now());
+    stacks_->turn(node);
+    if (!has_heard && ++figures_.unheard <= kTrafficNotesMax && scenario_.expect.unheard_max)
+        fail("(event) node " + std::to_string(node) + " did not hear what node " + std::to_string(author) +
+             " published");
 }
 
 void Runner::hear(std::size_t node, const stack::Event& event) {
@@ -94,8 +101,6 @@ void Runner::hear(std::size_t node, const stack::Event& event) {
         const auto asked = asked_.find({node, end->message});
         if (asked != asked_.end()) asked->second.acknowledged = end->ending == delivery::Ending::acknowledged;
     }
-    if (const auto* heard = stack::report_in<delivery::Published, stack::PublicationReport>(event))
-        if (const auto said = unheard_.find(heard->what); said != unheard_.end()) said->second.erase(node);
 }
 
 }  // namespace grapevine::sim

@@ -115,7 +115,7 @@ struct UdpStep {  // A firewall drops all UDP of these nodes for a while.
 struct RequestStep {  // Each running node asks another one of its mesh, at random.
     base::Duration within = std::chrono::seconds(5);
 };
-struct PublishStep {  // One publication of a random node; unheard where it has not come within `within`.
+struct PublishStep {  // One event of a random node; unheard where it has not come within `within`.
     base::Duration within = std::chrono::seconds(5);
 };
 using Action =
@@ -138,7 +138,7 @@ struct Expectations {
     std::optional<base::Duration> joined_within;
     std::optional<base::Duration> reconciled_within;  // From a heal to all directories right.
     std::optional<std::uint64_t> missed_max;
-    std::optional<std::uint64_t> unheard_max;         // Nodes that did not hear a publication.
+    std::optional<std::uint64_t> unheard_max;         // Nodes that did not hear an event.
     std::optional<std::uint64_t> unacknowledged_max;  // Requests.
     std::uint64_t false_deaths_max = 0;
     std::optional<double> wakeups_per_second_max;  // Per node, over the measured window.

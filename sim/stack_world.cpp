@@ -159,7 +159,7 @@ void StackWorld::settle(std::size_t node) {
                        [](stack::PingDone&) {},
                        [](stack::DeliveryReport&) {},
                        [](stack::FabricReport&) {},
-                       [](stack::PublicationReport&) {},
+                       [](stack::EventReport&) {},
                        [](stack::TopicFlow&) {},
                        [](stack::WatchReport&) {},
                        [](stack::ByteStreamEvent&) {},

@@ -117,6 +117,8 @@ base::Bytes Workload::ticket_of(const base::EndpointId& id, std::uint64_t serial
     ticket.use = use;
     ticket.expires_unix_s = kWallClockStart / 1000 + kTicketLifeS;
     ticket.serial = serial;
+    ticket.version = wire::kTopicGrantsVersion;
+    ticket.topics = {{wire::TopicRight::publish, "test/**"}, {wire::TopicRight::subscribe, "test/**"}};
     return wire::sign_ticket(authority_, std::move(ticket)).envelope;
 }
 

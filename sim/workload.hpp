@@ -7,7 +7,7 @@
 // leaving some out does not change the others, and a failing plan can be shrunk. Then all faults end, and
 //  1. within kHealMax, each directory equals the ground truth, no live node is suspected, and the overlay of each mesh
 //     is connected;
-//  2. each node gets an answer from a node of its own type, publications reach the whole mesh, and watchers see the
+//  2. each node gets an answer from a node of its own type, events reach the whole mesh, and watchers see the
 //     other mesh as it is;
 //  3. all nodes leave or crash, and their ledgers are zero.
 //

@@ -48,7 +48,9 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                    },
                    [&](const stack::DeliveryReport& e) { hear(node, e); },
                    [&](const stack::ByteStreamEvent& e) { hear(node, e); },
-                   [&](const stack::PublicationReport& e) { hear(node, e); },
+                   [&](const stack::EventReport& e) {
+                       if (std::holds_alternative<services::topics::Readable>(e)) take_events(node);
+                   },
                    [&](const node::TopicReceived& e) { hear(node, e); },
                    [&](const stack::AppEvent& e) { hear(node, e); },
                    [](const auto&) {},
@@ -160,27 +162,42 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
                event);
 }
 
-// --- Publications and topics.
+// --- Events and gossip topics.
 
-void Workload::note_published(const base::EndpointId& author, std::uint64_t number, std::uint64_t content,
-                              std::size_t size) {
-    published_[{author, number}] = {content, size};
+base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t size) {
+    const std::uint64_t content = new_content();
+    auto position = stack(node).services()->topics.publish("test/any", {}, pattern_bytes(content, size), {}, now());
+    if (position && !published_.try_emplace({world_.id(node), *position}, content, size).second)
+        judge_.find(to_text(life(node)) + ": a position names two events");
+    return position;
 }
 
-void Workload::hear(std::size_t node, const stack::PublicationReport& report) {
-    if (std::holds_alternative<delivery::PublishRoom>(report)) return;
-    const auto* missed = std::get_if<delivery::Missed>(&report);
-    const delivery::Announcement& what = missed != nullptr ? missed->what : std::get<delivery::Published>(report).what;
-    if (world_.is_hostile(what.author)) return;
-    const std::string who = to_text(life(node)) + ": publication " + std::to_string(what.number);
-    const auto known = published_.find({what.author, what.number});
-    if (known == published_.end()) return judge_.find(who + " was published by nobody");
-    if (!app(node).published.emplace(what.author, what.number).second) judge_.find(who + " was told twice");
-    if (what.author == world_.id(node)) judge_.find(who + " is its own, and was told to it");
-    const auto* whole = std::get_if<delivery::Published>(&report);
-    const auto& [content, size] = known->second;
-    if (whole != nullptr && (whole->content.size() != size || !is_pattern(content, whole->content)))
-        judge_.find(who + " is not what was published");
+void Workload::subscribe(std::size_t node) {
+    services::Topics& topics = stack(node).services()->topics;
+    if (const auto before = std::exchange(app(node).subscription, {})) topics.unsubscribe(*before, now());
+    app(node).heard.clear();
+    if (const auto id = topics.subscribe({"test/**", {}, {}}, wire::ReaderRole::subscriber, now()))
+        app(node).subscription = *id;
+}
+
+// A simulated node's log is in memory and never fills, so nobody but a liar can cause a gap.
+void Workload::take_events(std::size_t node) {
+    while (const auto item =
+               app(node).subscription ? stack(node).services()->topics.next(*app(node).subscription) : std::nullopt) {
+        if (std::holds_alternative<services::topics::Gap>(*item) && campaigns_.empty())
+            judge_.find(to_text(life(node)) + " is told of a gap");
+        const auto* event = std::get_if<services::topics::Event>(&*item);
+        if (event == nullptr) continue;
+        const std::string who = to_text(life(node)) + ": event " + std::to_string(event->position.offset);
+        const auto known = published_.find({event->log->publisher, event->position});
+        if (known == published_.end()) return judge_.find(who + " was published by nobody");
+        const wire::Position last = std::exchange(app(node).heard[event->log->publisher], event->position);
+        const std::uint64_t expected = last.epoch == event->position.epoch ? last.offset + 1 : 0;
+        if (event->position <= last || event->position.offset != expected) judge_.find(who + " is not the next one");
+        const auto& [content, size] = known->second;
+        if (event->content.payload.size() != size || !is_pattern(content, event->content.payload))
+            judge_.find(who + " is not what was published");
+    }
 }
 
 void Workload::hear(std::size_t node, const node::TopicReceived& received) {

@@ -12,7 +12,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kServiceMax = 15s;  // For a request and a publication in a healed mesh.
+constexpr base::Duration kServiceMax = 15s;  // For a request in a healed mesh.
+constexpr base::Duration kEventMax = kServiceMax + services::topics::kAnswerPatience;  // For a false keeper.
 // Where a gateway was is answered from caches for 30 s (fabric/query.hpp), and then it is dialled.
 constexpr base::Duration kWatchMax = 45s;
 // A false gateway that was heard first keeps the name of a mesh until its summary is stale; then comes a refresh.
@@ -119,7 +120,7 @@ void Workload::calm() {
     judge_.on_well(now());
     if (judge_.findings().empty()) check_siege();
     if (judge_.findings().empty()) check_service();
-    if (judge_.findings().empty()) check_publications();
+    if (judge_.findings().empty()) check_events();
     if (judge_.findings().empty()) check_watch();
     if (judge_.findings().empty()) check_lost_acknowledgements();
     if (judge_.findings().empty()) end_all();
@@ -199,27 +200,28 @@ void Workload::check_service() {
         judge_.expect_acknowledged(who, sequence);
 }
 
-void Workload::check_publications() {
-    std::vector<std::pair<std::size_t, delivery::Announcement>> said;
+void Workload::check_events() {
+    std::vector<std::pair<std::size_t, wire::Position>> said;
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!members_[node].is_fixed) continue;
-        const std::uint64_t content = new_content();
-        const auto what = stack(node).services()->publications.publish(pattern_bytes(content, 2000), now());
-        if (!what) return judge_.find(to_text(life(node)) + ": nothing is published in the calm");
-        note_published(world_.id(node), what->number, content, 2000);
-        said.emplace_back(node, *what);
+        if (!is_running(node)) continue;
+        if (!app(node).subscription) subscribe(node);
+        if (members_[node].is_fixed) {
+            const auto position = publish(node, 2000);
+            if (!position) return judge_.find(to_text(life(node)) + ": nothing is published in the calm");
+            said.emplace_back(node, *position);
+        }
         world_.turn(node);
     }
     const auto missing = [&]() -> std::string {
-        for (const auto& [author, what] : said)
+        for (const auto& [author, position] : said)
             for (std::size_t node = 0; node < size(); ++node)
-                if (node != author && is_running(node) && members_[node].mesh == members_[author].mesh &&
-                    !app(node).published.contains({what.author, what.number}))
+                if (is_running(node) && members_[node].mesh == members_[author].mesh &&
+                    app(node).heard[world_.id(author)] != position)
                     return "node " + std::to_string(node) + " did not hear what node " + std::to_string(author) +
                            " published";
         return "";
     };
-    if (!run_until([&] { return missing().empty(); }, kServiceMax)) judge_.find("in the calm, " + missing());
+    if (!run_until([&] { return missing().empty(); }, kEventMax)) judge_.find("in the calm, " + missing());
 }
 
 // Whoever watches the open mesh from the closed one sees it as it is.

@@ -1,4 +1,4 @@
-// Operations of a workload: messages and streams by name, handlers, publications.
+// Operations of a workload: messages and streams by name, handlers, events.
 
 #include "services/delivery/byte_streams.hpp"
 #include "sim/workload_operations_impl.hpp"
@@ -102,10 +102,8 @@ std::string stop_serving(Workload& w, std::size_t node, base::Rng& rng) {
 
 std::string publish(Workload& w, std::size_t node, base::Rng& rng) {
     const std::size_t size = 1 + (rng.chance(0.1) ? 60'000 + rng.index(100'000) : rng.index(3000));
-    const std::uint64_t content = w.new_content();
-    const auto what = w.stack(node).services()->publications.publish(pattern_bytes(content, size), w.now());
-    if (!what) return "is refused: " + std::string(delivery::name(what.error()));
-    w.note_published(w.world().id(node), what->number, content, size);
+    if (!w.app(node).subscription || rng.chance(0.2)) w.subscribe(node);
+    if (const auto position = w.publish(node, size); !position) return "is refused: " + position.error().message;
     return std::to_string(size) + " bytes";
 }
 

@@ -22,6 +22,7 @@
 #include "sim/workload_judge.hpp"
 #include "sim/workload_operations.hpp"
 #include "sim/world_faults.hpp"
+#include "wire/event_batch.hpp"
 
 namespace grapevine::sim {
 
@@ -42,8 +43,9 @@ struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
     std::map<quic::ConnectionRef, base::EndpointId> connections;
-    std::map<base::TopicId, std::set<std::uint64_t>> topics;         // And what was heard there.
-    std::set<std::pair<base::EndpointId, std::uint64_t>> published;  // Heard or missed.
+    std::map<base::TopicId, std::set<std::uint64_t>> topics;  // And what was heard there.
+    std::optional<services::topics::SubscriptionId> subscription;
+    std::map<base::EndpointId, wire::Position> heard;  // The last event of each publisher.
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
     std::uint64_t handed = 0;  // Messages that its handlers were given.
@@ -114,7 +116,9 @@ public:
     base::TopicId random_topic(base::Rng& rng) const;
     // A number that no other content has.
     std::uint64_t new_content() { return ++contents_ << 20U; }
-    void note_published(const base::EndpointId& author, std::uint64_t number, std::uint64_t content, std::size_t size);
+    base::Result<wire::Position> publish(std::size_t node, std::size_t size);
+    // Begins a subscription to all that the workload publishes, in place of the one before.
+    void subscribe(std::size_t node);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
     void say(std::size_t node, quic::ConnectionRef connection, quic::StreamRef stream);
@@ -144,7 +148,7 @@ private:
     void hear(std::size_t node, const stack::Event& event);
     void hear(std::size_t node, const stack::DeliveryReport& report);
     void hear(std::size_t node, const stack::ByteStreamEvent& event);
-    void hear(std::size_t node, const stack::PublicationReport& report);
+    void take_events(std::size_t node);
     void hear(std::size_t node, const node::TopicReceived& received);
     void hear(std::size_t node, const quic::Event& event);
     void handle(std::size_t node, const delivery::Handle& handle);
@@ -167,7 +171,7 @@ private:
     void wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& asked, base::Duration limit);
     void check_service();
     void check_lost_acknowledgements();
-    void check_publications();
+    void check_events();
     void check_watch();
     void end_all();
 
@@ -185,7 +189,7 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::vector<wire::RevokedTicket> revoked_;
-    std::map<std::pair<base::EndpointId, std::uint64_t>, std::pair<std::uint64_t, std::size_t>> published_;
+    std::map<std::pair<base::EndpointId, wire::Position>, std::pair<std::uint64_t, std::size_t>> published_;
     std::size_t doing_ = 0;
     bool is_calm_ = false;
     std::set<std::size_t> besiegers_;  // Machines that attack until the end.

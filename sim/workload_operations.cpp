@@ -20,7 +20,7 @@ constexpr std::array kOperations{
     Operation{"stop_serving", 2, operation::stop_serving, "Delivery::stop_serving"},
     Operation{
         "publish", 6, operation::publish,
-        "Publications::publish Node::publish Node::on_publication Node::on_missed_publication Node::on_publish_room"},
+        "Topics::publish Topics::subscribe Topics::unsubscribe Node::publish Node::on_publish_room Node::subscribe"},
     Operation{"ask", 6, operation::ask, "Lookup::ask"},
     Operation{"ping", 5, operation::ping, "Stack::ping Node::ping"},
     Operation{
@@ -73,6 +73,8 @@ constexpr std::array kOtherwise{
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
     Covered{"Stack::add_service", "src/stack/added_service_test.cpp"},
+    Covered{"Topics::withdraw", "tests/topics_test.py: only clients of the control socket go away"},
+    Covered{"Topics::on_disk", "src/services/topics/world_test.cpp: only there do nodes have disks"},
     Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
     Covered{"Admission::admits_to_relay Stack::on_relay_up",
             "sim/reach_test.cpp: only there do nodes have connections to relays"},

@@ -26,7 +26,7 @@ def case_of(attack):
         assert figures[0][REFUSED[attack]] > 0, result
         assert (result["members"], result["false_deaths"]) == (attacks.NODES, 0), result
         assert result["join_s"] is not None, result
-        assert result["publications"] == attacks.PUBLICATIONS, result
+        assert result["events"] == attacks.EVENTS, result
         assert result["amplification"] <= 3, result
     case.__name__ = attack
     return case

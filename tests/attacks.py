@@ -21,10 +21,11 @@ import time
 from pathlib import Path
 
 import cli_support as cli
+import topics_support as topics
 from closed_support import Closed
 
 NODES = 9
-PUBLICATIONS = 70
+EVENTS = 70
 SETTLED_S = 6  # Above kProtectedAfter of src/membership/eviction.hpp.
 KILL_EVERY_S = 5
 # Keys and acts a second at strength 1, and whether the mesh is closed.
@@ -40,7 +41,7 @@ ATTACKS = {
     "announce": (20, 30, False),
     "replay": (20, 100, False),
     "unread": (240, 60, False),
-    "unread-replies": (24, 20, False),
+    "unread-events": (24, 20, False),
     "unread-gossip": (2, 20, False),
     "gaps": (24, 100, False),
     "garble": (20, 100, False),
@@ -49,7 +50,8 @@ ATTACKS = {
 
 class Node(cli.Program):
     def __init__(self, authority, name, seeds, closed):
-        self.words = authority.words(name, seeds, closed=closed)
+        grants = "--for", "1d", "--publish", "**", "--subscribe", "**"
+        self.words = authority.words(name, seeds, closed=closed, ticket=closed and authority.ticket(name, *grants))
         self.began = time.monotonic()
         super().__init__(authority.home, "node", *self.words)
         self.home, self.folder = authority.home, authority.home / name
@@ -163,12 +165,15 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
         logs = [watch(stack, node) for node in nodes]
         cli.wait_until(lambda: time.monotonic() - nodes[-1].began > SETTLED_S, 30, "the links have lasted")
 
-        def fewest_publications():
-            return min(node.figures()["publications.fetched"] for node in nodes if node is not nodes[4]) - 1
+        if attack == "unread-events":
+            cli.run(home, "pub", "test/bulk", "--data-dir", nodes[0].folder, stdin=(b"x" * 60_000 + b"\n") * 500)
+        subscribers = [topics.Subscriber(node.folder, "", "news") for node in nodes]
+        for subscriber in subscribers:
+            subscriber.start()
+            stack.callback(subscriber.stopped.set)
 
-        # This is what unread-replies asks for. And only an author that has published before is safe from announce.
-        cli.run(home, "publish", "--data-dir", nodes[4].folder, "x" * 60 * 1024)
-        cli.wait_until(lambda: fewest_publications() == 0, 30, "the first publication arrives")
+        def fewest_events():
+            return min(len(subscriber.events) for subscriber in subscribers)
 
         third = stack.enter_context(ThirdParty())
         attacker = stack.enter_context(cli.Program(
@@ -186,14 +191,14 @@ def measure(home, attack, strength=1, networks=1, faults=False, seconds=20):
         newcomer = stack.enter_context(Node(authority, "newcomer", seeds, closed))
         joined = holds_within(30, lambda: newcomer.members() >= honest and newcomer.ready["id"] in nodes[1].members())
         join_s = time.monotonic() - newcomer.began if joined else None
-        for number in range(PUBLICATIONS):
-            wait_for(0.5 + number / PUBLICATIONS / 2)
-            cli.run(home, "publish", "--data-dir", nodes[4].folder, f"number {number}")
+        for number in range(EVENTS):
+            wait_for(0.5 + number / EVENTS / 2)
+            cli.run(home, "pub", "news", f"number {number}", "--data-dir", nodes[4].folder)
 
-        holds_within(20, lambda: fewest_publications() >= PUBLICATIONS)
+        holds_within(20, lambda: fewest_events() >= EVENTS)
         took = time.monotonic() - began
         result = {
-            "attack": attack, "join_s": join_s, "publications": fewest_publications(),
+            "attack": attack, "join_s": join_s, "events": fewest_events(),
             "members": min(len(node.members() & honest) for node in nodes),
             "false_deaths": sum(event["id"] in honest for log in logs for event in events(log, "died")),
             "peak_mb": max(node.peak_mb() for node in nodes),
@@ -224,7 +229,7 @@ def main():
     options = parser.parse_args()
     if options.faults:
         lose_packets()
-    columns = ("attack", "acts_per_s", "members", "join_s", "publications", "false_deaths", "peak_mb", "cores",
+    columns = ("attack", "acts_per_s", "members", "join_s", "events", "false_deaths", "peak_mb", "cores",
                "amplification")
     print("| " + " | ".join(columns) + " |")
     for attack in options.attacks or ATTACKS:

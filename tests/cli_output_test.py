@@ -25,13 +25,14 @@ ASKING = {
     "ls": ["ls"], "status": ["status"], "health": ["health"], "cache": ["cache"], "ledger": ["ledger"],
     "netcheck": ["netcheck"], "log-level": ["log-level"], "services": ["services"], "connections": ["connections"],
     "expose": ["expose"], "forward": ["forward"],
-    "resolve": ["resolve", "NAME"], "ping": ["ping", "NAME", "--count", "1"], "publish": ["publish", "x"],
+    "resolve": ["resolve", "NAME"], "ping": ["ping", "NAME", "--count", "1"],
+    "topics": ["topics"],
 }
 # ... and those that need a cluster, a collector, a peer or a file more. Their help stands for them: all write alike.
 BY_HELP = {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events", "node", "serve", "send", "request",
            "why", "bench", "collect", "console", "top", "trace ls", "trace show", "boot", "spans", "metrics", "gossip",
            "listen", "connect", "relay", "lab nat", "ticket show", "mesh show", "mesh give", "mesh trust", "mesh distrust",
-           "chaos run", "chaos soak", "chaos replay", "test run", "dial"}
+           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub"}
 
 
 def to_full_disk(home, words, stdout="/dev/full"):

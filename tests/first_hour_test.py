@@ -63,11 +63,13 @@ def others_answer_or_say_what_to_type(home):
         assert code == 0 and name in out, err
         assert cli.run(home, "status", name, "--node", name)[0] == 2
         for words in (("ping", name), ("request", name, "hello"), ("request", "mesh2.broker", "hello"), ("resolve", "mesh2.broker"),
-                      ("why", name), ("send", "--timeout", "5s", "mesh1.gateway", "hello"), ("publish", "--node", "mesh1", "hello")):
+                      ("why", name), ("send", "--timeout", "5s", "mesh1.gateway", "hello"), ("topics",)):
             code, out, err = cli.run(home, *words)
             assert code == 0 and out, (words, code, err)
-        code, _, err = cli.run(home, "publish", "hello")
-        assert code == 2 and "`grapevine publish --node mesh1`" in err, err
+        code, _, err = cli.run(home, "pub", "acme/orders", "hello")
+        assert code == 2 and "`grapevine pub --node mesh1`" in err, err
+        assert cli.run(home, "pub", "acme/orders", "hello", "--node", "mesh1")[0] == 0
+        assert cli.run(home, "sub", "acme/**", "--from", "start", "--count", "1", "--node", "mesh2")[:2] == (0, "hello\n")
         assert up.end() == 0
 
 

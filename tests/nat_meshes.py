@@ -4,13 +4,12 @@
     tests/nat_meshes.py [--minutes N] [--blocked N] [--json]
 
 One gateway of the first mesh serves a relay, and all others learn of it from the meshes. The script checks that all
-directories are whole, that a publication of each node reaches its mesh, and that each node delivers a message to each
+directories are whole, that an event of each node reaches its mesh, and that each node delivers a message to each
 other one, also in the other mesh. It does so at the start, and once a minute until the end. Nobody may be reported dead
 meanwhile. The exit code is 1 if something failed. nat_meshes_test.py is the short form.
 """
 
 import argparse
-import base64
 import collections
 import concurrent.futures
 import json
@@ -123,20 +122,20 @@ def request(node, question):
 
 
 def publish_all(lab):
-    """Each node publishes something. A line for each that did not get it."""
-    published = {}
-    for node in lab.nodes:
-        content = base64.b64encode(os.urandom(2000)).decode()
-        published[node.id, request(node, {"op": "publish", "payload_base64": content}).get("number")] = node
+    """Each node publishes an event. A line for each node that does not get all those of its mesh."""
+    def command(node, *words):
+        return subprocess.run(["timeout", str(PUBLISHED_SECONDS), lab.bin_dir / "grapevine", *words, "--data-dir",
+                               node.data_dir], capture_output=True, text=True, check=False).stdout.splitlines()
 
-    def missing():
-        got = {(event["id"], event["number"], id(node)) for _, node, event in lab.events
-               if event["event"] == "published"}
-        return [f"{lab.label(author)} published, {lab.label(node)} did not hear"
-                for (author_id, number), author in published.items() for node in lab.mesh(author.mesh)
-                if node is not author and (author_id, number, id(node)) not in got]
-    lab.wait(lambda: not missing(), PUBLISHED_SECONDS)
-    return missing()
+    def missing(node):
+        authors = {author.id for author in lab.mesh(node.mesh)}
+        lacks = authors - set(command(node, "sub", node.mesh + topic, "--from", "start", "--count", str(len(authors))))
+        return lacks and f"{lab.label(node)} lacks the events of {len(lacks)} nodes"
+    topic = "/" + os.urandom(4).hex()
+    for node in lab.nodes:
+        command(node, "pub", node.mesh + topic, node.id)
+    with concurrent.futures.ThreadPoolExecutor(len(lab.nodes)) as pool:
+        return list(filter(None, pool.map(missing, lab.nodes)))
 
 
 def deaths(lab):

@@ -63,7 +63,7 @@ def answers(home):
             requests = [{"op": "ls"}, {"op": "status"}, {"op": "ping", "name": other}, {"op": "ledger"}, {"op": "cache"},
                         {"op": "log-level"}, {"op": "send", "name": other}, {"op": "request", "name": other},
                         {"op": "resolve", "name": "m1.gateway"}, {"op": "why", "name": other},
-                        {"op": "publish", "payload_base64": "eA=="}]
+                        {"op": "topics"}]
             found = {request["op"]: ask(home / "a", request) for request in requests}
             found["ready"] = one
             refused = [op for op, answer in found.items() if not answer.get("ok", op == "ready")]

@@ -3,6 +3,7 @@
 /// Includes all public headers.
 
 #include "grapevine/endpoint.hpp"  // IWYU pragma: export
+#include "grapevine/events.hpp"    // IWYU pragma: export
 #include "grapevine/loop.hpp"      // IWYU pragma: export
 #include "grapevine/node.hpp"      // IWYU pragma: export
 #include "grapevine/producer.hpp"  // IWYU pragma: export

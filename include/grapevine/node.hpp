@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "grapevine/endpoint.hpp"
+#include "grapevine/events.hpp"
 #include "grapevine/stream.hpp"
 
 namespace grapevine {
@@ -112,6 +113,7 @@ struct NodeOptions {
     /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/forwarding.md). It counts as one of `alpns`.
     bool dumbpipe = false;
     ForwardingOptions forwarding{};
+    EventLogOptions events{};
 };
 
 /// One row of the directory: a node as this node knows it.
@@ -291,34 +293,6 @@ struct ServiceOptions {
 /// Answers a request with its own payload and acknowledges everything else: for trying things.
 Handler echo_handler();
 
-/// Content that another node of the mesh published.
-struct Publication {
-    std::string author_id;
-    std::uint64_t number = 0;  ///< Of its author's publications; grows, also over restarts.
-    std::string hash;          ///< BLAKE3 of the content: 64 hex characters.
-    std::vector<std::uint8_t> content;
-};
-/// Content that this node heard of and did not get.
-struct MissedPublication {
-    enum class Cause {
-        late,  ///< Nobody gave it within 30 s.
-        lied,  ///< All who might have it gave something else.
-        busy   ///< Too much was wanted already: 1,024 publications, or 256 of this author.
-    };
-    std::string author_id;
-    std::uint64_t number = 0;
-    std::string hash;
-    std::size_t size = 0;
-    Cause cause = Cause::late;
-};
-/// "late", "lied", "busy".
-[[nodiscard]] std::string_view to_text(MissedPublication::Cause cause);
-/// What this node published: as its receivers name it.
-struct Published {
-    std::uint64_t number = 0;
-    std::string hash;
-};
-
 class Node;
 class NodeGate;
 class NodeStart;
@@ -336,8 +310,9 @@ public:
                 std::function<void(Result<Delivery>)> done) const;
     Status request(std::string name, std::vector<std::uint8_t> payload, DeliveryOptions options,
                    std::function<void(Result<Delivery>)> done) const;
-    /// As Node::publish().
-    Status publish(std::vector<std::uint8_t> content, std::function<void(Result<Published>)> done) const;
+    /// As Node::publish(); `done` is called when the event is stored, or with any error, also `busy`.
+    Status publish(std::string topic, std::vector<std::uint8_t> payload, PublishOptions options,
+                   std::function<void(Result<Position>)> done) const;
     /// For everything else: runs `work` on the loop's thread, where it may use the node as it likes.
     Status post(std::function<void(Node&)> work) const;
 
@@ -414,15 +389,24 @@ public:
     /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other
     /// handler. Everybody who can send to this node can call it: check Incoming::caller.
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options = {});
-    /// Publishes up to 1 MiB to every node of the mesh: each that is connected now gets it once, or is told that it
-    /// missed it (docs/delivery.md). This node keeps it for the others for 60 s. Errors, of which nothing else comes:
-    /// invalid (nothing, or more than 1 MiB), failed (the node is leaving), and exhausted: the others have to fetch
-    /// what was published before, or it is more than 16 MiB in 60 s; then on_publish_room() tells when to go on.
-    Result<Published> publish(std::span<const std::uint8_t> content);
+
+    /// Appends an event of up to 16 MiB to this node's log of its tenant (events.hpp). The position says that it
+    /// is accepted, and subscribers may get it at once. `stored`, if given, is called once: when the event is synced to
+    /// this node's disk, if it has a data directory, and to those of `options.copies` keepers, however long that takes.
+    /// If it has an error, as on a full disk, the event may be delivered all the same.
+    ///
+    /// Errors, of which nothing else comes: invalid (topic, size, headers), denied (not granted by the admission
+    /// ticket), exhausted (quota, full disk), failed (other errors of the disk; the node is leaving), and busy (8 MiB
+    /// wait for the disk, or 65,536 events for it or keepers). After busy, on_publish_room() tells when to go on.
+    Result<Position> publish(std::string_view topic, std::span<const std::uint8_t> payload,
+                             const PublishOptions& options = {}, std::function<void(const Status&)> stored = {});
     void on_publish_room(std::function<void()> listener);
-    /// What others publish; each publication is told to one of the two, once.
-    void on_publication(std::function<void(const Publication&)> listener);
-    void on_missed_publication(std::function<void(const MissedPublication&)> listener);
+    /// Subscribes to all topics that match, of all publishers in this mesh and in others, also of those that appear
+    /// later. `readable` is called when Subscription::next() has something, at first and after it has returned nothing.
+    /// Errors: invalid (pattern; a cursor that is damaged, of another pattern, or from the future; such a time),
+    /// denied, exhausted (256 subscriptions).
+    Result<std::unique_ptr<Subscription>> subscribe(std::string_view pattern, const SubscribeOptions& options,
+                                                    std::function<void(Subscription&)> readable);
 
     /// The loop on which it was started.
     [[nodiscard]] Loop& loop() const { return loop_; }

@@ -79,6 +79,9 @@ base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, w
                                              base::WallTime wall) {
     std::sort(ticket.types.begin(), ticket.types.end());
     ticket.types.erase(std::unique(ticket.types.begin(), ticket.types.end()), ticket.types.end());
+    std::ranges::sort(ticket.topics);
+    ticket.topics.erase(std::unique(ticket.topics.begin(), ticket.topics.end()), ticket.topics.end());
+    if (!ticket.topics.empty()) ticket.version = wire::kTopicGrantsVersion;
     const std::string what = "ticket for node " + ticket.node.short_hex();
     if (const auto valid = wire::check(ticket); !valid) return tl::unexpected(said_of(what, valid.error()));
     if (has_expired(ticket.expires_unix_s, wall))
@@ -123,6 +126,8 @@ std::vector<TextRow> describe(const wire::SignedTicket& signed_ticket, base::Wal
         {"mesh", ticket.mesh}, {"node", ticket.node.hex()}, {"use", std::string(wire::name(ticket.use))}};
     if (ticket.use == wire::AdmissionUse::member)
         rows.push_back({"types", ticket.types.empty() ? "any" : joined(ticket.types)});
+    for (const wire::TopicGrant& grant : ticket.topics)
+        rows.push_back({std::string(wire::name(grant.right)), grant.pattern});
     if (const auto at = wire::signed_at(ticket)) rows.push_back({"signed", utc_text(*at)});
     rows.push_back({"expires", expiry_text(ticket.expires_unix_s, wall)});
     rows.push_back({"serial", std::to_string(ticket.serial)});

@@ -47,7 +47,9 @@ Command health_command();
 Command ping_command();
 Command send_command();
 Command request_command();  // In send.cpp.
-Command publish_command();
+Command pub_command();
+Command sub_command();
+Command topics_command();
 Command expose_command();
 Command forward_command();
 Command services_command();

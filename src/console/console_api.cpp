@@ -1,4 +1,5 @@
 #include "console/console_api.hpp"
+#include "wire/topic_names.hpp"
 
 #include <utility>
 
@@ -32,6 +33,7 @@ std::vector<httpd::HttpRoute> ConsoleApi::routes() {
         {"GET", "/api/history", [this](Request) { return httpd::json_response(history_json(parts_.world)); }},
         {"GET", "/api/nodes/*", [this](Request request) { return node(request); }},
         {"GET", "/api/pair", [this](Request request) { return pair(request); }},
+        {"GET", "/api/topics", [this](Request request) { return topics(request); }},
         {"GET", "/api/experiments", [this](Request) { return experiments(); }},
         {"GET", "/api/openapi.json",
          [](Request) { return httpd::HttpResponse{200, "application/json", std::string(openapi_text())}; }},
@@ -259,6 +261,34 @@ void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Que
     };
     if (const auto asked = parts_.asker.ask({why}, explained); !asked)
         parts_.reply(exchange, httpd::error_response(asked.error()));
+}
+
+// The node asks the holders, so the answer has only what that node may see.
+httpd::HttpResponse ConsoleApi::topics(const httpd::HttpRequest& request) {
+    constexpr int kTailMs = 5000;
+    const auto id = base::EndpointId::parse(request.parameter("node"));
+    if (!id) return httpd::http_error(400, id.error().message, "node");
+    const auto data_dir = parts_.data_dir(*id);
+    if (!data_dir) return httpd::http_error(404, "this node has no control socket on this machine", "node");
+    json::object asked{{"op", "topics"}};
+    if (const std::string pattern(request.parameter("tail")); !pattern.empty()) {
+        if (const auto valid = wire::check_pattern(pattern); !valid)
+            return httpd::http_error(400, valid.error().message, "tail");
+        asked["pattern"] = pattern;
+        asked["tail_ms"] = kTailMs;
+    }
+    httpd::HttpResponse response;
+    response.later = [this, query = NodeAsker::Query{"topics", json::serialize(asked), *data_dir}](
+                         httpd::HttpExchange exchange) {
+        const auto answered = [this, exchange](const json::object& answers, const json::object& errors) {
+            parts_.reply(exchange, errors.empty()
+                                       ? httpd::json_response(answers.at("topics").as_object())
+                                       : httpd::http_error(503, std::string(errors.at("topics").as_string()), "node"));
+        };
+        if (const auto sent = parts_.asker.ask({query}, answered); !sent)
+            parts_.reply(exchange, httpd::error_response(sent.error()));
+    };
+    return response;
 }
 
 httpd::HttpResponse ConsoleApi::experiments() {

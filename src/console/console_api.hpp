@@ -64,6 +64,7 @@ private:
     httpd::HttpResponse node_log(const base::EndpointId& id, const httpd::HttpRequest& request);
     httpd::HttpResponse pair(const httpd::HttpRequest& request);
     void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, boost::json::object body);
+    httpd::HttpResponse topics(const httpd::HttpRequest& request);
     httpd::HttpResponse experiments();
     httpd::HttpResponse ready();
 

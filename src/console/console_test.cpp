@@ -181,6 +181,8 @@ TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
         checked(client, get("/api/nodes/" + node + "/log?lines=7"), "200", "Log");
         checked(client, get("/api/pair?from=" + node + "&to=" + id_of(4).hex()), "404", "Error");
         checked(client, get("/api/pair?from=" + node), "400", "Error");
+        checked(client, get("/api/topics?node=" + node), "404", "Error");
+        checked(client, get("/api/topics"), "400", "Error");
         checked(client, get("/api/services"), "200", "Services");
         checked(client, get("/api/status"), "200", "Status");
         checked(client, get("/api/traces"), "200", "Traces");

@@ -77,6 +77,11 @@ void Directory::set_services(std::vector<std::string> services, base::TimePoint 
     emit_due(now, out);
 }
 
+void Directory::set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out) {
+    own_digest_.set_holdings(holdings);
+    emit_due(now, out);
+}
+
 void Directory::emit_due(base::TimePoint now, Effects& out) {
     if (const auto occasion = own_digest_.due(now)) emit(*occasion, now, out);
 }

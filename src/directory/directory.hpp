@@ -78,6 +78,7 @@ public:
     // What this node shows to be admitted; the envelope, or empty.
     void set_ticket(base::Bytes ticket, base::TimePoint now, Effects& out);
     void set_services(std::vector<std::string> services, base::TimePoint now, Effects& out);
+    void set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out);
     // The member is not admitted any more. Nothing happens to this node itself.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 

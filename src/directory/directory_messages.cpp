@@ -26,7 +26,7 @@ Refusal refusal_of(wire::SignedMessageFault fault) {
 // What is said for its own sake, and not only to be fresh.
 bool differs(const wire::Digest& a, const wire::Digest& b) {
     return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors ||
-           a.services != b.services;
+           a.services != b.services || a.holdings != b.holdings;
 }
 
 bool is_same_to_survey(const wire::Digest& a, const wire::Digest& b) {

@@ -154,6 +154,10 @@ void OwnDigest::set_services(std::vector<std::string> services) {
     urgent_ = true;
 }
 
+void OwnDigest::set_holdings(const wire::Holdings& holdings) {
+    if (std::exchange(digest_.holdings, holdings) != holdings) urgent_ = true;
+}
+
 bool OwnDigest::jump_above(wire::Sequence heard) {
     if (heard.value >= kSequenceMax) return false;
     next_sequence_ = std::max(next_sequence_, heard.value + 1);

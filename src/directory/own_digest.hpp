@@ -50,6 +50,7 @@ public:
     // Urgent: without the new one this node may be put out.
     void set_ticket(base::Bytes ticket);
     void set_services(std::vector<std::string> services);
+    void set_holdings(const wire::Holdings& holdings);
 
     void want_urgent() { urgent_ = true; }
     // The next sequence will be above `heard`. False when that is impossible.

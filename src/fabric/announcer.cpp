@@ -21,7 +21,7 @@ bool same_types(const wire::Summary& a, const wire::Summary& b) {
 
 // What matters at once: all but counts, and the ticket, which is each gateway's own.
 bool same_but_counts(const wire::Summary& a, const wire::Summary& b) {
-    return a.gateways == b.gateways && a.authority == b.authority && same_types(a, b);
+    return a.gateways == b.gateways && a.authority == b.authority && a.holdings == b.holdings && same_types(a, b);
 }
 
 // For summaries with the same types.
@@ -54,6 +54,7 @@ void Announcer::set_facts(const OwnFacts& facts, base::TimePoint now) {
     current_.members = facts.members;
     current_.authority = facts.authority;
     current_.ticket = facts.ticket;
+    current_.holdings = facts.holdings;
     current_ = wire::normalized(std::move(current_));
     const auto& gateways = current_.gateways;
     const auto self =

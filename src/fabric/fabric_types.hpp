@@ -116,6 +116,7 @@ struct OwnFacts {
     std::vector<wire::TypeCount> members;
     std::optional<base::EndpointId> authority;
     base::Bytes ticket;  // This node's own.
+    wire::MeshHoldings holdings{};
     friend bool operator==(const OwnFacts&, const OwnFacts&) = default;
 };
 
@@ -175,7 +176,7 @@ struct MeshAppeared {
     std::string mesh;
     friend bool operator==(const MeshAppeared&, const MeshAppeared&) = default;
 };
-// Its gateways, members or authority are others than before.
+// Its gateways, members, holdings or authority are others than before.
 struct MeshChanged {
     std::string mesh;
     friend bool operator==(const MeshChanged&, const MeshChanged&) = default;

@@ -9,7 +9,7 @@ namespace grapevine::fabric {
 namespace {
 
 bool differs(const wire::Summary& a, const wire::Summary& b) {
-    return a.gateways != b.gateways || a.members != b.members || a.authority != b.authority;
+    return a.gateways != b.gateways || a.members != b.members || a.authority != b.authority || a.holdings != b.holdings;
 }
 
 }  // namespace

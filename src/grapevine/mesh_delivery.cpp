@@ -9,8 +9,8 @@
 #include "io/forward/forwarder.hpp"
 #include "stack/caller.hpp"
 #include "stack/services.hpp"
+#include "wire/event_holders.hpp"
 #include "wire/names.hpp"
-#include "wire/publication.hpp"
 
 namespace grapevine {
 
@@ -75,9 +75,9 @@ Status MeshPart::serve(const std::string& name, Handler handler, const ServiceOp
 
 Status MeshPart::serve(const std::string& name, const delivery::Service& service) {
     if (wire::is_reserved_name(name)) {
-        return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) + "': names that end in " +
-                                                              std::string(wire::kChunkSuffix) +
-                                                              " are reserved for publications"});
+        return tl::unexpected(Error{
+            Error::Code::invalid,
+            "serve '" + base::printable(name) + "': names that end in #holders, #directory or #meshes are reserved"});
     }
     if (const auto [node, offered] = wire::split_service(name);
         offered && (!node.empty() || !wire::parse_name("", *offered)))

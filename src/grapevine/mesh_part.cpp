@@ -8,6 +8,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/node_admission.hpp"
 #include "grapevine/node_events.hpp"
+#include "io/events/event_desk.hpp"
 #include "io/files/files.hpp"
 #include "telemetry/health_codes.hpp"
 #include "wire/admission.hpp"
@@ -30,6 +31,7 @@ MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io:
 
 MeshPart::~MeshPart() {
     gate_->close();
+    events().wait_for_disk();  // While the data directory is still locked.
     if (!data_dir_) return;
     if (const auto dir = io::registry_dir()) io::NodeRegistry(*dir).remove(record_);
 }
@@ -121,7 +123,6 @@ void MeshPart::on_event(stack::Event& event) {
     if (auto* message = stack::report_in<delivery::Handle>(event))
         return message->kind == delivery::MessageKind::stream ? take_stream(*message) : handle(*message);
     if (const auto* stream = std::get_if<stack::ByteStreamEvent>(&event)) return on_stream_event(*stream);
-    if (const auto* report = std::get_if<stack::PublicationReport>(&event)) return take_publication(*report);
     if (const auto* report = std::get_if<stack::WatchReport>(&event)) return take_watch(*report);
     if (const auto* report = std::get_if<stack::FabricReport>(&event)) take_fabric(*report);
     // The name grows when another node of the type shares its six digits.

@@ -57,8 +57,6 @@ public:
         std::function<void(const NodeEvent&)> on_event;
         std::function<void(const IssueEvent&)> on_issue;
         std::function<void(const WatchEvent&)> on_watch;
-        std::function<void(const Publication&)> on_publication;
-        std::function<void(const MissedPublication&)> on_missed_publication;
         std::function<void()> on_publish_room;
         std::function<void()> on_stop_request;
     };
@@ -79,6 +77,11 @@ public:
     // `listener` is of a stream: it hears of it once the message is acknowledged.
     Status submit(delivery::Submission submission, DeliveryDone done, std::unique_ptr<StreamListener> listener = {});
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options);
+
+    // mesh_events.cpp
+    [[nodiscard]] io::EventDesk& events() const { return host_.events(); }
+    [[nodiscard]] std::weak_ptr<MeshPart*> weak() const { return self_; }
+    void await_publish_room();
 
     // mesh_streams.cpp
     Status serve_streams(const std::string& name, StreamHandler handler);
@@ -119,11 +122,6 @@ private:
     OpenStream* find(const ByteStream& stream);
     [[nodiscard]] ByteStream value_of(const stack::ByteStreamRef& ref) const;
     static stack::ByteStreamRef ref_of(const ByteStream& stream);
-    // mesh_publications.cpp
-    void take_publication(const stack::PublicationReport& report);
-    void tell(const delivery::Published& published);
-    void tell(const delivery::Missed& missed);
-    void tell(const delivery::PublishRoom& room);
     // mesh_watching.cpp
     void take_watch(const stack::WatchReport& report);
     void take_fabric(const stack::FabricReport& report);
@@ -149,6 +147,7 @@ private:
     Node* node_ = nullptr;
     std::map<io::ClientId, std::unique_ptr<Producer>> loads_;  // At most one a client.
     Listeners listeners_;
+    bool awaits_publish_room_ = false;
     std::map<stack::RequestId, PingDone> pings_;
     struct Submitted {
         DeliveryDone done;

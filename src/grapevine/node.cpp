@@ -168,16 +168,8 @@ Status Node::serve(const std::string& name, Handler handler, const ServiceOption
     return mesh_of(impl()).serve(name, std::move(handler), options);
 }
 
-void Node::on_publication(std::function<void(const Publication&)> listener) {
-    mesh_of(impl()).listeners().on_publication = std::move(listener);
-}
-
 void Node::on_publish_room(std::function<void()> listener) {
     mesh_of(impl()).listeners().on_publish_room = std::move(listener);
-}
-
-void Node::on_missed_publication(std::function<void(const MissedPublication&)> listener) {
-    mesh_of(impl()).listeners().on_missed_publication = std::move(listener);
 }
 
 Status Node::open_stream(std::string_view name, std::chrono::milliseconds deadline,

@@ -76,10 +76,17 @@ Status NodeHandle::request(std::string name, std::vector<std::uint8_t> payload, 
     return post(submission(&Node::request, std::move(name), std::move(payload), options, std::move(done)));
 }
 
-Status NodeHandle::publish(std::vector<std::uint8_t> content, std::function<void(Result<Published>)> done) const {
-    return post([content = std::move(content), done = std::move(done)](Node& node) {
-        auto published = node.publish(content);
-        if (done) done(std::move(published));
+// The position is known only after the callback has been given away, and before it is called.
+Status NodeHandle::publish(std::string topic, std::vector<std::uint8_t> payload, PublishOptions options,
+                           std::function<void(Result<Position>)> done) const {
+    return post([topic = std::move(topic), payload = std::move(payload), options = std::move(options),
+                 done = std::move(done)](Node& node) {
+        const auto position = std::make_shared<Position>();  // Owned by this call and by the callback.
+        const auto accepted = node.publish(topic, payload, options, [position, done](const Status& stored) {
+            if (done) done(stored ? Result<Position>(*position) : tl::unexpected(stored.error()));
+        });
+        if (accepted) *position = *accepted;
+        if (!accepted && done) done(accepted);
     });
 }
 

@@ -13,6 +13,7 @@
 #include "io/forward/forward_rules.hpp"
 #include "telemetry/filter.hpp"
 #include "wire/dns.hpp"
+#include "wire/topic_names.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -24,6 +25,7 @@ constexpr base::DurationRange kStalenesses{std::chrono::milliseconds(50), std::c
                                            std::chrono::milliseconds(1)};
 constexpr base::DurationRange kUpToADay{std::chrono::milliseconds(0), std::chrono::hours(24),
                                         std::chrono::milliseconds(1)};
+constexpr base::DurationRange kRetentions{std::chrono::seconds(1), std::chrono::weeks(5200)};
 constexpr int kStalenessIntervals = 3;  // A refresh may be lost twice before a living node is dropped.
 constexpr std::uint64_t kMillicoresMax = 1'024'000;
 constexpr std::uint64_t kMemoryKibMax = 0xffff'ffff;
@@ -101,6 +103,21 @@ base::Status check_choice(const Setting& setting, const std::string& text) {
 base::Status check_switch(const Setting& setting, const std::string& text) {
     if (text == "true" || text == "false" || text == "0" || text == "1") return {};
     return refuse(setting, "'" + base::printable(text) + "' is none of true|false");
+}
+
+base::Result<std::uint64_t> parse_log_size(std::string_view text) {
+    auto size = parse_size("size", text);
+    if (size && *size < (64U << 10U)) return base::invalid("'" + base::printable(text) + "' is less than 64KiB");
+    return size;
+}
+
+base::Result<std::pair<std::string, std::uint64_t>> parse_quota(std::string_view text) {
+    const std::size_t equals = text.find('=');
+    if (equals == std::string_view::npos || !is_name(text.substr(0, equals)))
+        return base::invalid("'" + base::printable(text) + "' is not TENANT=SIZE");
+    const auto size = parse_log_size(text.substr(equals + 1));
+    if (!size) return tl::unexpected(size.error());
+    return std::pair(std::string(text.substr(0, equals)), *size);
 }
 
 std::vector<std::string> split(std::string_view text) {
@@ -207,6 +224,18 @@ constexpr std::array<Setting, kSettingCount> kTable{{
     {SettingId::dumbpipe, "--dumbpipe", Arity::none, "",
      "speak the protocol of dumbpipe, too: for --allow SERVICE=dumbpipe:ID and --forward ADDR=TICKET", "false",
      "MESH_DUMBPIPE", "dumbpipe", check_switch},
+    {SettingId::keep, "--keep", Arity::many, "PATTERN",
+     "copy the events of other nodes that match, and serve them: 'acme/**'", "", "MESH_KEEP", "keep",
+     check_by<wire::check_pattern>},
+    {SettingId::retention_size, "--retention-size", Arity::one, "SIZE",
+     "of each tenant's events on this node; the oldest expire", "1GiB", "MESH_RETENTION_SIZE", "retention_size",
+     check_by<parse_log_size>},
+    {SettingId::retention_age, "--retention-age", Arity::one, "TIME",
+     "events expire so long after this node has stored them", "7d", "MESH_RETENTION_AGE", "retention_age",
+     check_time<kRetentions>},
+    {SettingId::quota, "--quota", Arity::many, "TENANT=SIZE",
+     "refuse a tenant's new events beyond this size, in place of --retention-size", "", "MESH_QUOTA", "quota",
+     check_by<parse_quota>},
 }};
 
 }  // namespace
@@ -414,6 +443,13 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.stream_outage = std::chrono::duration_cast<milliseconds>(time(SettingId::stream_outage));
     options.stream_memory_mib = static_cast<std::uint32_t>(number(SettingId::stream_memory));
     options.forwarding = forwarding();
+    options.events.keep = at(SettingId::keep).items;
+    options.events.retention_bytes = parse_log_size(at(SettingId::retention_size).text()).value_or(0);
+    options.events.retention_age = std::chrono::duration_cast<std::chrono::seconds>(
+        base::parse_duration("", at(SettingId::retention_age).text(), kRetentions)
+            .value_or(options.events.retention_age));
+    for (const std::string& item : at(SettingId::quota).items)
+        if (const auto quota = parse_quota(item)) options.events.quotas[quota->first] = quota->second;
     options.mesh = at(SettingId::mesh).text();
     options.type = at(SettingId::type).text();
     options.seeds = at(SettingId::seeds).items;

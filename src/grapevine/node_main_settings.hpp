@@ -58,9 +58,13 @@ enum class SettingId : std::uint8_t {
     allow,
     proxy_protocol,
     forward,
-    dumbpipe
+    dumbpipe,
+    keep,
+    retention_size,
+    retention_age,
+    quota
 };
-inline constexpr std::size_t kSettingCount = 33;
+inline constexpr std::size_t kSettingCount = 37;
 
 struct Setting {
     SettingId id;

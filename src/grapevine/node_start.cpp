@@ -13,6 +13,7 @@
 #include "io/forward/dumbpipe.hpp"
 #include "io/telemetry/node_metrics.hpp"
 #include "services/admission/mesh_admission.hpp"
+#include "services/topics/engine.hpp"
 #include "telemetry/catalogue.hpp"
 #include "wire/digest.hpp"
 
@@ -73,6 +74,21 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
     return config;
 }
 
+base::Status set_event_logs(io::HostConfig& config, const NodeOptions& options) {
+    constexpr std::uint64_t kDiskRetentionBytes = 1U << 30U;
+    const EventLogOptions& events = options.events;
+    services::topics::Config& topics = config.stack.topics;
+    topics.has_disk = !options.data_dir.empty();
+    std::error_code error;
+    if (topics.has_disk) config.events_dir = std::filesystem::absolute(options.data_dir, error) / "events";
+    if (topics.has_disk) topics.retention_bytes = kDiskRetentionBytes;
+    if (events.retention_bytes != 0) topics.retention_bytes = events.retention_bytes;
+    topics.retention_age = std::clamp<std::chrono::seconds>(events.retention_age, {}, std::chrono::years(101));
+    topics.keep = events.keep;
+    topics.quotas = {events.quotas.begin(), events.quotas.end()};
+    return services::topics::check(topics);
+}
+
 base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
     auto mesh = mesh_config(options, started_unix_ms);
     if (!mesh) return tl::unexpected(mesh.error());
@@ -96,6 +112,7 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
     if (options.stream_memory_mib == 0) return base::invalid("stream memory: must be at least 1 MiB");
     config.stack.quic.outage_max = options.stream_outage;
     config.stack.quic.limits.stream_memory_bytes = std::uint64_t{options.stream_memory_mib} << 20U;
+    if (const auto set = set_event_logs(config, options); !set) return tl::unexpected(set.error());
     config.stack.quic.alpns = options.alpns;
     config.stack.mesh = std::move(*mesh);
     return config;

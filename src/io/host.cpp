@@ -5,6 +5,7 @@
 
 #include "base/units.hpp"
 #include "io/control/health_view.hpp"
+#include "io/events/event_desk.hpp"
 #include "io/files/fd.hpp"
 #include "io/forward/forwarder.hpp"
 #include "io/net/announced_addrs.hpp"
@@ -88,7 +89,8 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
-      forwarder_(std::make_unique<Forwarder>(*this, config)) {
+      forwarder_(std::make_unique<Forwarder>(*this, config)),
+      events_(std::make_unique<EventDesk>(*this, *share_, config.events_dir)) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
@@ -207,10 +209,19 @@ void Host::begin(telemetry::Steps* boot) {
     telemetry::OpenSpan span = begin_step(boot, telemetry::spans::kGossipStarted);
     find_addrs();
     stack_->start(announced_, now());
+    open_event_logs();
     relays_->set_addrs(relay_addrs());
     if (load_) mesh_health_.check(*stack_, health_, now());
     touch();
     end_step(boot, std::move(span));
+}
+
+void Host::open_event_logs() {
+    while (auto event = stack_->poll_event())
+        if (const auto* op = stack::report_in<topics::DiskOp, stack::EventReport>(*event))
+            events_->execute_now(*op);
+        else
+            early_events_.push_back(std::move(*event));
 }
 
 std::vector<base::SocketAddr> Host::bound() const {
@@ -350,6 +361,11 @@ void Host::finish_turn() {
 
 // Whoever hears Left ends the process, so that waits until the router has taken its port back.
 std::optional<stack::Event> Host::next_event() {
+    if (!early_events_.empty()) {
+        stack::Event event = std::move(early_events_.front());
+        early_events_.pop_front();
+        return event;
+    }
     if (auto event = leak_watch_.poll_event()) return event;
     while (auto event = stack_->poll_event()) {
         if (!std::holds_alternative<stack::Left>(*event)) return event;
@@ -371,7 +387,10 @@ bool Host::report_events() {
         judge_leaks(health_, *event, now());
         has_directory_changed |= std::holds_alternative<stack::DirectoryChanged>(*event);
         note_flow(*this, *event);
-        if (!forwarder_->on_event(*event)) listener_.on_event(*event);
+        if (auto* report = std::get_if<stack::EventReport>(&*event))
+            events_->on_report(*report);
+        else if (!forwarder_->on_event(*event))
+            listener_.on_event(*event);
     }
     if (has_directory_changed) relays_->on_directory_changed();
     return report_health() || reported > 0;

@@ -13,6 +13,8 @@
 // Timers may run late by an eighth of their duration, at most kTimerSlack. So nearby deadlines share a wake-up, while
 // short pacing timers stay exact. Their lateness is reported to all stacks of the loop (loop_share.hpp).
 
+#include <deque>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -42,6 +44,7 @@
 
 namespace grapevine::io {
 
+class EventDesk;
 class Forwarder;
 
 struct HostConfig {
@@ -56,8 +59,9 @@ struct HostConfig {
     // Relays of which the nearest becomes this node's home. None: one that its mesh uses, where it is behind a NAT.
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
-    bool serve_relay = false;  // For others.
-    bool dumbpipe = false;     // Set by speak_dumbpipe() (forward/dumbpipe.hpp).
+    bool serve_relay = false;          // For others.
+    bool dumbpipe = false;             // Set by speak_dumbpipe() (forward/dumbpipe.hpp).
+    std::filesystem::path events_dir;  // Of the event logs, if `stack.topics` has a disk.
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
     // The steps of the whole start, of which the host's become some; null: none. Used in start() only.
@@ -116,6 +120,7 @@ public:
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
     // Only a node of a mesh may give it rules.
     [[nodiscard]] Forwarder& forwarder() { return *forwarder_; }
+    [[nodiscard]] EventDesk& events() const { return *events_; }  // Likewise.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // Whether a router forwards a port to this node; asked for where peers see it behind a NAT.
     [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
@@ -142,6 +147,7 @@ private:
     base::Status create_endpoint(const HostConfig& config, const base::SecretKey& key);
     base::Status watch_sockets(telemetry::Steps* boot);
     void begin(telemetry::Steps* boot);
+    void open_event_logs();
     base::Status open_sockets(const HostConfig& config);
     base::Status open_default_sockets(const HostConfig& config);
     // At its former port, if it has one and `addr` leaves the port open.
@@ -189,6 +195,8 @@ private:
     std::unique_ptr<stack::Stack> stack_;
     std::unique_ptr<NodeRelays> relays_;
     std::unique_ptr<Forwarder> forwarder_;
+    std::unique_ptr<EventDesk> events_;
+    std::deque<stack::Event> early_events_;  // From before the event logs were open.
     PacketFaultCounters fault_counters_;
     std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
     std::unique_ptr<PortMapping> port_mapping_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "io/events/disk_worker.hpp"
 #include "io/telemetry/process_ledger.hpp"
 
 namespace grapevine::io {
@@ -10,6 +11,14 @@ LoopShare::Ref LoopShare::of(Runtime& runtime) {
     Ref share = runtime.share().lock();
     if (!share) runtime.share() = share = std::make_shared<LoopShare>(runtime.now());
     return share;
+}
+
+LoopShare::LoopShare(base::TimePoint now) : sampler_(now) {}
+LoopShare::~LoopShare() = default;
+
+DiskWorker& LoopShare::disk(Runtime& runtime) {
+    if (!disk_) disk_ = std::make_unique<DiskWorker>(runtime);
+    return *disk_;
 }
 
 ProcessLoad LoopShare::load_of_node(base::TimePoint now) {

@@ -1,7 +1,7 @@
 #pragma once
 
-// The state that all nodes on one loop share: verified signed messages, and the load of the process. It exists while
-// any of them does, and belongs to the loop's thread.
+// The state that all nodes on one loop share: verified signed messages, the load of the process, and the thread for
+// the disk. It exists while any of them does, and belongs to the loop's thread.
 
 #include <memory>
 
@@ -12,22 +12,27 @@
 
 namespace grapevine::io {
 
+class DiskWorker;
+
 class LoopShare {
 public:
     // style: allow shared_ptr, because the owners are the hosts of one loop.
     using Ref = std::shared_ptr<LoopShare>;
     static Ref of(Runtime& runtime);
 
-    explicit LoopShare(base::TimePoint now) : sampler_(now) {}
+    explicit LoopShare(base::TimePoint now);
+    ~LoopShare();
 
     [[nodiscard]] directory::SignedMessagePool& signed_messages() { return signed_messages_; }
     [[nodiscard]] base::VerificationMemo& verified() { return verified_; }
     // The load of the process, divided by the number of its nodes. At most a second old.
     [[nodiscard]] ProcessLoad load_of_node(base::TimePoint now);
+    [[nodiscard]] DiskWorker& disk(Runtime& runtime);
 
 private:
     directory::SignedMessagePool signed_messages_;
-    base::VerificationMemo verified_{256};  // Summaries and publications reach all nodes at about the same time.
+    base::VerificationMemo verified_{256};  // Summaries reach all nodes at about the same time.
+    std::unique_ptr<DiskWorker> disk_;
     LoadSampler sampler_;
     ProcessLoad load_;
     base::TimePoint sample_after_ = base::TimePoint::min();

@@ -50,10 +50,10 @@ public:
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
     // Valid until the end of the present step.
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
-    // To all members, by gossip. The first byte is the kind (Service::takes_gossip).
-    virtual void broadcast_to_mesh(base::Bytes content) = 0;
     // The names of the application's services, for this node's digest. They pass wire::check_services().
     virtual void offer(std::vector<std::string> services) = 0;
+    // Which event logs this node has, for the same.
+    virtual void offer(const wire::Holdings& holdings) = 0;
 
 protected:
     ~Kernel() = default;

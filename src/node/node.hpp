@@ -173,7 +173,9 @@ public:
     void offer(std::vector<std::string> services) override {
         mesh_->directory.set_services(std::move(services), now_, work_.directory);
     }
-    void broadcast_to_mesh(base::Bytes content) override { broadcast_on(mesh_->topic, std::move(content)); }
+    void offer(const wire::Holdings& holdings) override {
+        mesh_->directory.set_holdings(holdings, now_, work_.directory);
+    }
 
     // Addresses. Where to dial a peer, best first; and the same with where each is known from.
     [[nodiscard]] std::vector<base::SocketAddr> candidates(const base::EndpointId& peer, base::TimePoint now) const;

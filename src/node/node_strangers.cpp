@@ -41,9 +41,9 @@ bool Node::is_valid_gossip(const base::EndpointId& from, const wire::TopicMessag
         return false;
     }
     const base::Bytes& content = gossip->content;
-    Service* service = service_for(content);
-    const directory::ValidationResult validity =
-        service != nullptr ? service->validate_gossip(content) : mesh_->directory.validate(content, now_);
+    const directory::ValidationResult validity = service_for(content) != nullptr
+                                                     ? directory::ValidationResult::doubtful
+                                                     : mesh_->directory.validate(content, now_);
     if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, admission::FrameClass::doubtful);
     return validity == directory::ValidationResult::good;
 }

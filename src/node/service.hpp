@@ -70,10 +70,6 @@ public:
 
     // Gossip. On the mesh's topic, the first byte of a message says which service it is for.
     [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
-    // Asked before such a message is passed on.
-    [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {
-        return directory::ValidationResult::doubtful;
-    }
     // Such a message, or one on a topic that this service has reserved (Overlay::reserve_topic).
     virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
     virtual void on_topic_neighbor(const base::EndpointId& /*peer*/, NeighborChange /*change*/) {}

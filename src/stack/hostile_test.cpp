@@ -5,7 +5,6 @@
 #include "stack/services.hpp"
 #include "transport/gossip_links.hpp"
 #include "transport/mesh_sessions.hpp"
-#include "wire/publication.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -231,9 +230,12 @@ TEST_F(Hostile, AStreamWithTheNumberOfAnAcknowledgedMessageEndsTheSession) {
     expect_still_serving();
 }
 
-TEST_F(Hostile, ANoticeWithAWrongSignatureIsNotPassedOn) {
+TEST_F(Hostile, ADigestWithAWrongSignatureIsNotPassedOn) {
     const auto connection = connect(wire::kGossipAlpn);
-    auto forged = wire::sign(attacker_key_, wire::Notice{1, std::string(kHostileMesh), "broker"}).envelope;
+    wire::Digest digest;
+    digest.mesh = kHostileMesh;
+    digest.type = "broker";
+    auto forged = wire::sign(attacker_key_, digest).envelope;
     forged.back() ^= 1U;
     send(connection, kUni, stream_of({frame_of(wire::MembershipMessage{wire::Join{}}), gossip_of(forged)}), false);
     EXPECT_EQ(counter("links.messages_received"), 2U);

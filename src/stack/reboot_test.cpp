@@ -123,12 +123,11 @@ TEST(Reboot, WhoRestartsRightAfterItJoinedHearsWhatIsSaid) {
         cluster.restart_elsewhere(restarted, {other});
         ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 20s));
         cluster.run_for(2 * transport::kDrainMax);
-        ASSERT_TRUE(cluster.stack(other).services()->publications.publish(base::to_bytes("hello"), cluster.now()));
+        ASSERT_EQ(cluster.stack(other).services()->delivery.serve("/new", {}, cluster.now()), base::Admitted::yes);
         cluster.settle(other);
         const auto heard = [&] {
-            const auto counters = cluster.stack(restarted).named_counters();
-            return std::any_of(counters.begin(), counters.end(),
-                               [](const auto& f) { return f.name == "publications.fetched" && f.value == 1; });
+            const auto rows = cluster.stack(restarted).node().directory(cluster.now());
+            return std::ranges::any_of(rows, [](const auto& row) { return !row.services.empty(); });
         };
         EXPECT_TRUE(cluster.run_until(heard, 5s)) << seed;
     }

@@ -15,17 +15,19 @@ auto unpacking(const std::function<void(Event)>& report) {
 }  // namespace
 
 Services::Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
-                   delivery::Incarnation incarnation, const std::function<void(Event)>& report)
+                   delivery::Incarnation incarnation, const services::topics::Config& topics_config,
+                   const std::function<void(Event)>& report)
     : admission(node.context(), node.overlay(), unpacking(report)),
       lookup(node.context(), node.overlay(), admission, spans, report),
       delivery(node.context(), incarnation, lookup, spans, report),
       streams(node.context(), table, delivery, report),
-      publications(node.context(), admission, delivery, spans, report),
+      topics(node.context(), table, {admission, lookup, delivery, spans}, topics_config, report),
       watch(node.context(), admission, lookup, delivery, streams, unpacking(report)) {
     for (node::Service* service :
-         std::initializer_list<node::Service*>{&admission, &lookup, &delivery, &streams, &publications, &watch})
+         std::initializer_list<node::Service*>{&admission, &lookup, &delivery, &streams, &topics, &watch})
         node.add(*service);
     table.add(streams);
+    table.add(topics);
 }
 
 }  // namespace grapevine::stack

@@ -10,7 +10,7 @@
 #include "services/delivery/carriers.hpp"
 #include "services/delivery/delivery.hpp"
 #include "services/lookup/lookup.hpp"
-#include "services/publications/publications.hpp"
+#include "services/topics/topics.hpp"
 #include "services/watch/watch.hpp"
 #include "stack/stack_types.hpp"
 #include "transport/streams.hpp"
@@ -20,13 +20,14 @@ namespace grapevine::stack {
 struct Services {
     // `report` takes what the services have to tell the application.
     Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
-             delivery::Incarnation incarnation, const std::function<void(Event)>& report);
+             delivery::Incarnation incarnation, const services::topics::Config& topics_config,
+             const std::function<void(Event)>& report);
 
     services::Admission admission;
     services::Lookup lookup;
     services::Delivery delivery;
     services::Carriers streams;
-    services::Publications publications;
+    services::Topics topics;
     services::Watch watch;
 };
 

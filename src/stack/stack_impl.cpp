@@ -104,7 +104,7 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
                               },
                               [this](const base::EndpointId& peer) { return services_->admission.ticket_for(peer); }});
     streams_.emplace(node_.context(), endpoint_, *sessions_, wants_.sessions);
-    services_ = std::make_unique<Services>(node_, *streams_, delivery_spans_, incarnation_,
+    services_ = std::make_unique<Services>(node_, *streams_, delivery_spans_, incarnation_, config.topics,
                                            [this](Event event) { emit(std::move(event)); });
 }
 

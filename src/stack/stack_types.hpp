@@ -12,13 +12,12 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "delivery/delivery_types.hpp"
-#include "delivery/publication_types.hpp"
 #include "node/node_types.hpp"
 #include "quic/quic_types.hpp"
 #include "services/admission/admission_events.hpp"
 #include "services/delivery/delivery_events.hpp"
 #include "services/lookup/lookup_events.hpp"
-#include "services/publications/publications_events.hpp"
+#include "services/topics/topic_types.hpp"
 #include "services/watch/watch_types.hpp"
 #include "telemetry/leak_limits.hpp"
 #include "telemetry/recorder.hpp"
@@ -50,7 +49,6 @@ using services::ByteStreamEvent;
 using services::ByteStreamRef;
 using services::DeliveryReport;
 using services::FabricReport;
-using services::PublicationReport;
 using services::RevocationsLearned;
 using services::StreamBytes;
 using services::StreamEnding;
@@ -71,11 +69,14 @@ using transport::TopicRoom;
 using telemetry::LimitExceeded;
 using telemetry::LimitKept;
 
+using EventReport = services::topics::Report;
+
 struct Config {
     quic::Config quic;                        // `alpns` holds the application's own; the stack adds gossip and mesh.
     std::optional<MeshConfig> mesh;           // Absent: a plain endpoint (gossip on topics of its own, streams).
     bool gossip = true;                       // Serve /iroh-gossip/1.
     telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
+    services::topics::Config topics{};        // Of a mesh node; it has passed topics::check().
 };
 
 struct Left {};  // The graceful leave is over: everything that could be said was said.
@@ -86,7 +87,7 @@ using AppEvent = quic::Event;
 using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
                            MeshNeighborChanged, TopicReceived, AdmissionNews, RevocationsLearned, TicketReplaced,
                            AuthoritiesChanged, LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport,
-                           PublicationReport, WatchReport, ByteStreamEvent, AppEvent>;
+                           EventReport, WatchReport, ByteStreamEvent, AppEvent>;
 
 // The report of this kind in an event, or null; const if the event is.
 template <typename T, typename Report = DeliveryReport, typename AnyEvent>

@@ -64,9 +64,9 @@ inline constexpr SpanSpec kResolve{"mesh.resolve", Target::fabric, Level::info, 
 inline constexpr SpanSpec kResolveAnswered{"mesh.resolve.answer", Target::fabric, Level::info, SpanKind::server};
 inline constexpr SpanSpec kForwarded{"mesh.forward.connection", Target::delivery, Level::info};
 
-// Content for a whole mesh.
+// Events.
 inline constexpr SpanSpec kPublish{"mesh.publish", Target::delivery, Level::info, SpanKind::producer};
-inline constexpr SpanSpec kPublishFetch{"mesh.publish.fetch", Target::delivery, Level::info, SpanKind::consumer};
+inline constexpr SpanSpec kReceive{"mesh.receive", Target::delivery, Level::info, SpanKind::consumer};
 
 inline constexpr SpanSpec kLimitExceeded{"mesh.ledger.invariant_broken", Target::ledger, Level::error};
 

@@ -23,11 +23,23 @@ MeshSessions::Session& MeshSessions::add_session(quic::ConnectionRef connection)
     return session;
 }
 
+void MeshSessions::close_idlest(base::TimePoint now, SessionEffects& out) {
+    std::optional<std::pair<base::TimePoint, quic::ConnectionRef>> idlest;
+    for (const auto& [peer, connection] : by_peer_)
+        if (const Session& session = sessions_.at(connection);
+            session.is_idle() && (!idlest || session.idle_since < idlest->first))
+            idlest.emplace(session.idle_since, connection);
+    if (!idlest) return;
+    endpoint_.close(idlest->second, kCloseIdle, "idle", now);
+    end_session(idlest->second, "idle", now, out);
+}
+
 MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, base::TimePoint now, std::string& error,
                                                 SessionEffects& out) {
     const auto it = by_peer_.find(peer);
     if (it != by_peer_.end()) return &sessions_.at(it->second);
     const auto candidates = candidates_(peer);
+    if (!candidates.empty() && by_peer_.size() >= kMeshConnectionsMax) close_idlest(now, out);
     if (candidates.empty() || by_peer_.size() >= kMeshConnectionsMax) {
         error = candidates.empty() ? "unreachable: no address is known" : "busy: too many mesh connections";
         return nullptr;

@@ -12,7 +12,8 @@
 //  3. Every exchange has a deadline, after which its stream is reset. If the peer has sent nothing at all since our
 //     request, the session is dropped too, because the peer may have restarted. Each of our turns renews the deadline,
 //     up to kMeshTurnsMax, since a large directory takes a hundred round trips.
-//  4. A session that has had no stream for kMeshIdle, and is not used for deliveries, is closed.
+//  4. A session that has had no stream for kMeshIdle, and is not used for deliveries, is closed. So is the one that has
+//     been idle longest, if this node has dialled kMeshConnectionsMax and needs another.
 //  5. An idempotent exchange is retried once on a new session if its session is lost before an answer.
 //  6. At most kMeshRequestsMax exchanges wait for the connection to one peer.
 //  7. While this node wants a session for deliveries, a peer that was silent for kMeshSilence is probed, and dropped
@@ -154,6 +155,7 @@ private:
     };
 
     void request(Request request, base::TimePoint now, SessionEffects& out);
+    void close_idlest(base::TimePoint now, SessionEffects& out);
     Session* session_to(const base::EndpointId& peer, base::TimePoint now, std::string& error, SessionEffects& out);
     void open(quic::ConnectionRef connection, Session& session, Request request, base::TimePoint now,
               SessionEffects& out);

@@ -83,7 +83,7 @@ public:
     [[nodiscard]] std::optional<AdmissionError> finish();
 
 private:
-    std::uint8_t read_version();
+    std::uint8_t read_version(std::uint8_t newest);
     std::string read_name(std::string_view field);
 
     std::string_view what_;
@@ -91,12 +91,12 @@ private:
     std::optional<AdmissionError> error_;
 };
 
-std::uint8_t Fields::read_version() {
+std::uint8_t Fields::read_version(std::uint8_t newest) {
     const std::uint8_t version = in_.u8("version");
-    if (in_.ok() && version != kAdmissionVersion)
-        error_ = AdmissionError{AdmissionFault::unknown_version,
-                                said_of(what_, "version " + std::to_string(version) + " where " +
-                                                   std::to_string(kAdmissionVersion) + " is known")};
+    if (in_.ok() && (version == 0 || version > newest))
+        error_ = AdmissionError{
+            AdmissionFault::unknown_version,
+            said_of(what_, "version " + std::to_string(version) + " where " + std::to_string(newest) + " is known")};
     return version;
 }
 
@@ -109,7 +109,7 @@ std::string Fields::read_name(std::string_view field) {
 }
 
 void Fields::read(AdmissionTicket& ticket) {
-    ticket.version = read_version();
+    ticket.version = read_version(kTopicGrantsVersion);
     ticket.mesh = read_name("mesh");
     ticket.node = in_.id<base::EndpointId>("node");
     ticket.use = static_cast<AdmissionUse>(in_.discriminant("use", 2));
@@ -117,11 +117,15 @@ void Fields::read(AdmissionTicket& ticket) {
     for (std::size_t i = 0; i < types && in_.ok(); ++i)
         ticket.types.push_back(read_name("type"));
     ticket.expires_unix_s = in_.u64("expiry");
+    ticket.topics.resize(ticket.version == kTopicGrantsVersion ? in_.count("topics", kPatternsMax) : 0);
+    for (TopicGrant& grant : ticket.topics)
+        grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
+                 base::to_text(in_.bytes("pattern", kTopicBytesMax))};
     ticket.serial = in_.u64("serial");
 }
 
 void Fields::read(RevocationList& list) {
-    list.version = read_version();
+    list.version = read_version(kAdmissionVersion);
     list.mesh = read_name("mesh");
     list.list_version = in_.u64("list version");
     const std::size_t count = in_.count("revoked", kRevokedMax);
@@ -278,10 +282,22 @@ base::Status check_name(std::string_view what, std::string_view text) {
     return {};
 }
 
-base::Status check_version(std::uint8_t version) {
-    if (version == kAdmissionVersion) return {};
-    return base::invalid("version " + std::to_string(version) + " where " + std::to_string(kAdmissionVersion) +
-                         " is known");
+base::Status check_version(std::uint8_t version, std::uint8_t expected = kAdmissionVersion) {
+    if (version == expected) return {};
+    return base::invalid("version " + std::to_string(version) + " where " + std::to_string(expected) + " is known");
+}
+
+// The serial may not be chosen yet, so the longest one counts.
+base::Status check_topics(AdmissionTicket ticket) {
+    const auto& grants = ticket.topics;
+    if (grants.size() > kPatternsMax) return base::invalid("topics: at most 16 grants");
+    for (const TopicGrant& grant : grants)
+        if (auto valid = check_pattern(grant.pattern); !valid) return valid;
+    if (std::ranges::adjacent_find(grants, std::greater_equal<>()) != grants.end())
+        return base::invalid("topics: grants must ascend, each named once");
+    ticket.serial = std::numeric_limits<std::uint64_t>::max();
+    if (grants.empty() || envelope_size(body_of(ticket).size()) <= kAdmissionTicketMax) return {};
+    return base::invalid("topics: with these patterns the ticket has more than 726 bytes");
 }
 
 base::Status check_types(const AdmissionTicket& ticket) {
@@ -307,6 +323,12 @@ void write_grant(Writer& out, const AdmissionTicket& ticket) {
     for (const auto& type : ticket.types)
         out.text(type);
     out.varint(ticket.expires_unix_s);
+    if (ticket.topics.empty()) return;
+    out.varint(ticket.topics.size());
+    for (const TopicGrant& grant : ticket.topics) {
+        out.u8(static_cast<std::uint8_t>(grant.right));
+        out.text(grant.pattern);
+    }
 }
 
 base::Status check_expiry(std::uint64_t expires_unix_s) {
@@ -317,9 +339,11 @@ base::Status check_expiry(std::uint64_t expires_unix_s) {
 }
 
 base::Status check(const AdmissionTicket& ticket) {
-    if (auto valid = check_version(ticket.version); !valid) return valid;
+    const std::uint8_t version = ticket.topics.empty() ? kAdmissionVersion : kTopicGrantsVersion;
+    if (auto valid = check_version(ticket.version, version); !valid) return valid;
     if (auto valid = check_name("mesh", ticket.mesh); !valid) return valid;
     if (auto valid = check_types(ticket); !valid) return valid;
+    if (auto valid = check_topics(ticket); !valid) return valid;
     return check_expiry(ticket.expires_unix_s);
 }
 
@@ -346,6 +370,10 @@ const RevokedTicket* RevocationList::find(std::uint64_t serial) const {
 
 std::string_view name(AdmissionUse use) {
     return use == AdmissionUse::member ? "member" : "visitor";
+}
+
+std::string_view name(TopicRight right) {
+    return right == TopicRight::publish ? "publish" : right == TopicRight::subscribe ? "subscribe" : "keep";
 }
 
 std::string_view name(AdmissionFault fault) {

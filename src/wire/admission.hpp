@@ -9,7 +9,8 @@
 // mesh's topic too.
 //
 // Body of a ticket, in postcard: version u8 · mesh · node id (32 bytes) · use u8 · list of types · expiry u64 · serial
-// u64. Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the
+// u64; in version 2 a list of grants (right u8, pattern) comes before the serial.
+// Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the
 // serial's distance from the one before (the first: from 0) u64 · expiry u64. Expiries are in seconds since the epoch.
 //
 // Rules
@@ -21,6 +22,8 @@
 //  4. A list has at most kRevokedMax entries, so it always fits one gossip message. Serials may be random or
 //     sequential; sequential ones take fewer bytes.
 //  5. A list can also revoke a whole node, and a serial can hold the time of signing (revoked_nodes.hpp).
+//  6. A ticket has version 2 exactly if it grants topics, so that others stay good for earlier releases. Its grants
+//     ascend strictly, and must leave it within kAdmissionTicketMax.
 
 #include <compare>
 #include <cstddef>
@@ -38,6 +41,7 @@
 namespace grapevine::wire {
 
 inline constexpr std::uint8_t kAdmissionVersion = 1;
+inline constexpr std::uint8_t kTopicGrantsVersion = 2;     // Of a ticket.
 inline constexpr std::uint8_t kRevocationListKind = 0x10;  // Of an envelope; see digest.hpp for the others.
 inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
 inline constexpr std::size_t kTicketTypesMax = 8;
@@ -49,6 +53,15 @@ inline constexpr std::uint64_t kExpiryMax = 253'402'300'799;  // The last second
 enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
 std::string_view name(AdmissionUse use);
 
+enum class TopicRight : std::uint8_t { publish = 0, subscribe = 1, keep = 2 };
+std::string_view name(TopicRight right);
+
+struct TopicGrant {
+    TopicRight right = TopicRight::subscribe;
+    std::string pattern;  // topic_names.hpp
+    friend auto operator<=>(const TopicGrant&, const TopicGrant&) = default;
+};
+
 struct AdmissionTicket {
     std::uint8_t version = kAdmissionVersion;
     std::string mesh;
@@ -57,6 +70,7 @@ struct AdmissionTicket {
     std::vector<std::string> types;  // Sorted, without duplicates. Empty: any; always so for a visitor.
     std::uint64_t expires_unix_s = 0;
     std::uint64_t serial = 0;
+    std::vector<TopicGrant> topics{};  // At most kPatternsMax.
     friend bool operator==(const AdmissionTicket&, const AdmissionTicket&) = default;
 };
 

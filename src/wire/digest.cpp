@@ -81,10 +81,16 @@ void write(Writer& out, const Digest& digest) {
         fields.present();
     else
         fields.absent();
-    if (digest.services.empty()) return;
-    fields.present().varint(digest.services.size());
+    if (digest.services.empty())
+        fields.absent();
+    else
+        fields.present().varint(digest.services.size());
     for (const std::string& service : digest.services)
         out.text(service);
+    if (digest.holdings == Holdings{}) return;
+    fields.present().varint(digest.holdings.publishes.bits);
+    out.varint(digest.holdings.keeps.bits);
+    out.varint(digest.holdings.elsewhere);
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -160,6 +166,7 @@ Digest read_digest(Reader& in, Check& check) {
     for (std::string& service : digest.services)
         service = read_name(in, "service", check);
     if (!check_services(digest.services)) in.fail("services", "are too many");
+    if (in.has_trailing("holdings")) digest.holdings = {{in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere")};
     return digest;
 }
 

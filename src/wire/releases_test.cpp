@@ -24,7 +24,6 @@
 #include "wire/generators_testing.hpp"
 #include "wire/gossip.hpp"
 #include "wire/mesh.hpp"
-#include "wire/publication.hpp"
 #include "wire/summary.hpp"
 #include "wire/vectors_testing.hpp"
 #include "wire/watch.hpp"
@@ -73,9 +72,6 @@ base::Bytes body_of(base::ByteView envelope) {
     EXPECT_TRUE(in.ok());
     fields.insert(fields.end(), body.begin(), body.end());
     return fields;
-}
-base::Bytes all_of(base::ByteView bytes) {
-    return {bytes.begin(), bytes.end()};
 }
 
 template <typename FrameReader, typename Frame>
@@ -140,16 +136,6 @@ Format summaries() {
             body_of};
 }
 
-Format notices() {
-    return {1,
-            [](base::Rng& rng) {
-                return std::pair(std::size_t{0}, sign(key_of(kSigner), testing::any_notice(rng)).envelope);
-            },
-            signed_again([](base::ByteView bytes) { return read_notice(bytes); },
-                         [](const SignedNotice& notice) { return notice.notice; }),
-            body_of};
-}
-
 // What an authority signs has one form for ever.
 Format tickets() {
     return {1,
@@ -177,24 +163,6 @@ Format revocations() {
             }};
 }
 
-Format chunk_queries() {
-    return {1,
-            [](base::Rng& rng) {
-                ChunkQuery query;
-                rng.fill(query.hash);
-                query.offset = static_cast<std::uint32_t>(rng.below(kPublicationMax));
-                query.size = 1 + static_cast<std::uint32_t>(rng.below(kChunkMax));
-                return std::pair(std::size_t{0}, encode(query));
-            },
-            [](base::ByteView bytes) -> Again {
-                const auto query = decode_chunk_query(bytes);
-                if (!query) return refused(query.error());
-                return encode(*query);
-            },
-            all_of};
-}
-
-// iroh's, which no release of ours may change.
 Format topic_messages() {
     return {2,
             [](base::Rng& rng) {
@@ -228,10 +196,8 @@ const std::map<std::string, Format>& formats() {
         {"watch", frames<WatchFrameReader, WatchFrame>(any_watch_frame)},
         {"signed_message", signed_messages()},
         {"summary", summaries()},
-        {"notice", notices()},
         {"admission-ticket", tickets()},
         {"revocation-list", revocations()},
-        {"chunk-query", chunk_queries()},
         {"topic-message", topic_messages()},
         {"endpoint-ticket", endpoint_tickets()},
     };

@@ -23,7 +23,8 @@ constexpr std::size_t kGatewayBytes = base::kIdBytes + 1 + kSummaryAddrsMax * kS
 constexpr std::size_t kMembersBytes = 1 + kSummaryTypesMax * (kNameBytes + kVarint32Max);
 constexpr std::size_t kClosedBytes = 1 + base::kIdBytes + 2 + kAdmissionTicketMax;
 constexpr std::size_t kBodyMax = kHeadBytes + 1 + kSummaryGatewaysMax * kGatewayBytes +
-                                 std::max(kMembersBytes + 2, kClosedBytes + 1) + kContextBytes;
+                                 std::max(kMembersBytes + 2, kClosedBytes + 1) + kContextBytes + 1 + kVarint64Max +
+                                 kVarint32Max;
 static_assert(1 + base::kIdBytes + 2 + kBodyMax + std::tuple_size_v<base::Signature> <= kSummaryMax);
 static_assert(kSummaryMax <= kGossipContentMax);
 
@@ -51,7 +52,11 @@ void write(Writer& out, const Summary& summary) {
     out.boolean(summary.authority.has_value());
     if (summary.authority) out.raw(summary.authority->view());
     out.bytes(summary.ticket);
-    write_context(out, summary.context);
+    TrailingFields fields(out);
+    write_context(fields, summary.context);
+    if (summary.holdings == MeshHoldings{}) return;
+    fields.present().varint(summary.holdings.tenants.bits);
+    out.varint(summary.holdings.version);
 }
 
 // What can be wrong besides the form; the Reader holds the form's error.
@@ -129,6 +134,7 @@ Summary read_summary(Reader& in, Check& check) {
     if (summary.authority && !summary.members.empty()) in.fail("members", "a closed mesh tells none");
     if (!summary.authority && !ticket.empty()) in.fail("ticket", "only a closed mesh has one");
     summary.context = read_context(in);
+    if (in.has_trailing("holdings")) summary.holdings = {{in.u64("tenants")}, in.u32("version")};
     return summary;
 }
 

@@ -4,7 +4,8 @@
 //
 // The envelope is that of wire/envelope.hpp, kind 1, under "grapevine summary 1". Body, in postcard: version u8 ·
 // fabric · mesh · sequence u64 · list of gateways (id of 32 bytes, list of addresses) · list of members (type, count
-// u32) · Option of the authority (32 bytes) · ticket (bytes) · context. Bytes after the known fields are ignored.
+// u32) · Option of the authority (32 bytes) · ticket (bytes) · context · holdings (tenants u64, version u32). Bytes
+// after the known fields are ignored.
 //
 // The body is canonical: types ascend strictly, and no gateway appears twice. A closed mesh has an authority and the
 // signer's admission ticket, which is opaque here, and lists no members. An open mesh has no ticket. The context is as
@@ -54,6 +55,7 @@ struct Summary {
     std::optional<base::EndpointId> authority;
     base::Bytes ticket;  // Empty: none.
     base::TraceContext context{};
+    MeshHoldings holdings{};  // A closed mesh names all tenants, or none.
     friend bool operator==(const Summary&, const Summary&) = default;
 };
 

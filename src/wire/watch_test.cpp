@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "wire/digest.hpp"
-#include "wire/publication.hpp"
+#include "wire/event_holders.hpp"
 #include "wire/vectors_testing.hpp"
 
 namespace grapevine::wire {
@@ -108,7 +108,6 @@ TEST(Watch, NamesAreTheLibrarysOwn) {
     EXPECT_FALSE(parse_watch_target("mesh2.gateway#directory")) << "reserved all the same";
     EXPECT_TRUE(is_reserved_name("mesh2.gateway#directory") && is_reserved_name(name));
     EXPECT_FALSE(is_watch_name("mesh2.gateway"));
-    EXPECT_FALSE(parse_chunk_target(name));
 }
 
 }  // namespace

@@ -88,6 +88,8 @@ base::Result<std::filesystem::path> admit_data_dir(const io::Authority& authorit
     ticket.mesh = authority.mesh;
     ticket.node = key->id();
     ticket.use = use;
+    for (const auto right : {wire::TopicRight::publish, wire::TopicRight::subscribe, wire::TopicRight::keep})
+        ticket.topics.push_back({right, "**"});
     ticket.expires_unix_s = wall.unix_ms / 1000 + kClusterTicketDays * 86'400;
     const auto made = admission::make_ticket(authority.key, std::move(ticket), wall);
     if (!made) return tl::unexpected(made.error());

@@ -91,6 +91,10 @@ object json_of(const wire::SignedTicket& ticket) {
                {"id", ticket.value.node.hex()},
                {"use", wire::name(ticket.value.use)},
                {"types", cli::json_texts(ticket.value.types)}};
+    for (const wire::TopicGrant& grant : ticket.value.topics) {
+        boost::json::value& patterns = out[wire::name(grant.right)];
+        (patterns.is_array() ? patterns.get_array() : patterns.emplace_array()).emplace_back(grant.pattern);
+    }
     if (const auto at = wire::signed_at(ticket.value)) out["signed"] = admission::utc_text(*at);
     out["expires"] = admission::utc_text(ticket.value.expires_unix_s);
     out["serial"] = std::to_string(ticket.value.serial);

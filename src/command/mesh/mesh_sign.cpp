@@ -68,6 +68,9 @@ base::Result<wire::SignedTicket> ticket_of(const cli::Parsed& parsed) {
     ticket.use = *use;
     ticket.types = split_commas(parsed.text("--types"));
     ticket.expires_unix_s = *expires;
+    for (const auto right : {wire::TopicRight::publish, wire::TopicRight::subscribe, wire::TopicRight::keep})
+        for (const std::string& pattern : parsed.list("--" + std::string(wire::name(right))))
+            ticket.topics.push_back({right, pattern});
     return admission::make_ticket(authority->key, std::move(ticket), wall);
 }
 
@@ -137,6 +140,9 @@ Command mesh_admit_command() {
                   {"--mesh", cli::Arity::one, "NAME", "another mesh than that of the authority file"},
                   {"--use", cli::Arity::one, "member|visitor", "what the node may be", "member"},
                   {"--types", cli::Arity::one, "LIST", "types a member may have, TYPE,...; at most 8 (default: any)"},
+                  {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
+                  {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
+                  {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
                   {"--for", cli::Arity::one, "TIME", "how long it holds: 90m, 12h, 30d, 52w"},
                   {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
                   {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},

@@ -51,15 +51,6 @@ std::string subject_of(const object& event, const NameOf& name_of) {
     return id.empty() ? std::string{} : name_of(id);
 }
 
-// Of a publication that came, or that this node missed.
-std::string publication_words(const object& event, const std::string& author) {
-    const std::string number = std::to_string(number_in(event, "number"));
-    if (text_in(event, "event") == "publication_missed")
-        return "missed publication " + number + " of " + author + ": " + base::printable(text_in(event, "cause"));
-    return "publication " + number + " of " + author + " came: " + std::to_string(number_in(event, "bytes")) +
-           " bytes, BLAKE3 " + base::printable(text_in(event, "hash").substr(0, 16)) + "...";
-}
-
 std::string spaced(std::string_view name) {
     std::string out(name);
     for (char& c : out)
@@ -113,7 +104,6 @@ std::string node_event_text(const object& event, const NameOf& name_of) {
                                  : subject + " is suspected by " + name_of(text_in(event, "accuser")) + ": " +
                                        spaced(text_in(event, "reason"));
     }
-    if (kind == "published" || kind == "publication_missed") return publication_words(event, subject);
     if (kind == "issue_began" || kind == "issue_ended") {
         return (kind == "issue_ended" ? "over: " : text_in(event, "severity") + ": ") +
                base::printable(text_in(event, "text"), 400);

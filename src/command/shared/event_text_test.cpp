@@ -43,10 +43,6 @@ TEST(EventText, OfANode) {
               "over: no seed answers");
     EXPECT_EQ(node(R"({"event":"own_ticket","id":"x","text":"expires"})"), "own ticket: <x>: expires");
     EXPECT_EQ(node(R"({"event":"leaving"})"), "leaving");
-    EXPECT_EQ(node(R"({"event":"published","id":"x","number":3,"hash":"0123456789abcdef01","bytes":5})"),
-              "publication 3 of <x> came: 5 bytes, BLAKE3 0123456789abcdef...");
-    EXPECT_EQ(node(R"({"event":"publication_missed","id":"x","number":4,"cause":"late"})"),
-              "missed publication 4 of <x>: late");
     EXPECT_EQ(node(R"({"event":"updated","name":"m.b"})"), "");
     EXPECT_EQ(node(R"({"event":"neighbor_up","id":"x"})"), "");
 }

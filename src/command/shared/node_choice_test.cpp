@@ -66,9 +66,9 @@ TEST(NodeChoice, WhatAnyNodeCanDoIsDoneByTheNearest) {
 }
 
 TEST(NodeChoice, WhatConcernsAMeshMustNotChooseTheMesh) {
-    EXPECT_EQ(chosen({"publish", "mesh2", Of::any_node}), "mesh2.broker.dddddd");
-    EXPECT_EQ(chosen({"publish", "", Of::any_node}, {kRunning[0], kRunning[1]}), "mesh1.broker.aaaaaa");
-    EXPECT_NE(chosen({"publish", "", Of::any_node}).find("`grapevine publish --node mesh1`"), std::string::npos);
+    EXPECT_EQ(chosen({"pub", "mesh2", Of::any_node}), "mesh2.broker.dddddd");
+    EXPECT_EQ(chosen({"pub", "", Of::any_node}, {kRunning[0], kRunning[1]}), "mesh1.broker.aaaaaa");
+    EXPECT_NE(chosen({"pub", "", Of::any_node}).find("`grapevine pub --node mesh1`"), std::string::npos);
 }
 
 TEST(NodeChoice, WhereNothingFitsTheErrorSaysWhatThereIs) {

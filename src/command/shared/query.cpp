@@ -143,6 +143,10 @@ base::Result<Respondent> connect_any(const cli::Parsed& parsed) {
     return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node});
 }
 
+base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed) {
+    return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node, "*"});
+}
+
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target) {
     const std::string& name = parsed.positionals.front();
     const std::string about(wire::split_service(name).node);

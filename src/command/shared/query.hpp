@@ -69,6 +69,8 @@ base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
 // For what any node can do: any of the only mesh. Of several that would do, one that answers and is not critically ill.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
+// The same for a command that only reads what all meshes have, so the mesh need not be named.
+base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
 // Whom a NAME on the command line may mean.
 enum class Target : std::uint8_t {
     node,   // One: mesh1.broker.239dc9, or its id.

@@ -78,8 +78,9 @@ ControlRequest decode_deliver(RequestReader& in) {
     return DeliverRequest{std::move(submission)};
 }
 
-ControlRequest decode_publish(RequestReader& in) {
-    return PublishRequest{decode_payload(in)};
+template <auto decode>
+ControlRequest decoded_by(RequestReader& in) {
+    return decode(in);
 }
 
 ControlRequest decode_resolve(RequestReader& in) {
@@ -107,10 +108,6 @@ ControlRequest decode_trust(RequestReader& in) {
 
 ControlRequest decode_distrust(RequestReader& in) {
     return DistrustRequest{decode_authority(in), in.flag("force")};
-}
-
-ControlRequest decode_fault_request(RequestReader& in) {
-    return decode_fault(in);
 }
 
 std::vector<std::string> decode_texts(RequestReader& in, std::string_view name) {
@@ -162,7 +159,9 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"log-level", decode_log_level},
                                                        {"send", decode_deliver<delivery::MessageKind::send>},
                                                        {"request", decode_deliver<delivery::MessageKind::request>},
-                                                       {"publish", decode_publish},
+                                                       {"pub", decoded_by<decode_pub>},
+                                                       {"sub", decoded_by<decode_sub>},
+                                                       {"topics", decoded_by<decode_topics>},
                                                        {"produce", decode_produce},
                                                        {"resolve", decode_resolve},
                                                        {"cache", plain<CacheRequest>},
@@ -172,7 +171,7 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"revoke", decode_revoke},
                                                        {"trust", decode_trust},
                                                        {"distrust", decode_distrust},
-                                                       {"fault", decode_fault_request},
+                                                       {"fault", decoded_by<decode_fault>},
                                                        {"forwarding", decode_forwarding},
                                                        {"connections", plain<ConnectionsRequest>},
                                                        {"dial", decode_dial},
@@ -220,7 +219,8 @@ base::ErrorCode error_code(std::string_view text) {
 bool waits_for_others(const ControlRequest& request) {
     return std::holds_alternative<PingRequest>(request) || std::holds_alternative<WatchRequest>(request) ||
            std::holds_alternative<DeliverRequest>(request) || std::holds_alternative<ResolveRequest>(request) ||
-           std::holds_alternative<ProduceRequest>(request) || std::holds_alternative<FaultRequest>(request);
+           std::holds_alternative<ProduceRequest>(request) || std::holds_alternative<FaultRequest>(request) ||
+           std::holds_alternative<TopicsRequest>(request);
 }
 
 std::string encode_control_error(const base::Error& error) {

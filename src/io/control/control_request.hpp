@@ -14,6 +14,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "delivery/delivery_types.hpp"
+#include "io/events/event_request.hpp"
 #include "io/faults/fault_spec.hpp"
 #include "io/forward/forward_rules.hpp"
 #include "telemetry/filter.hpp"
@@ -37,10 +38,6 @@ struct LogLevelRequest {
 
 struct DeliverRequest {
     delivery::Submission submission;
-};
-
-struct PublishRequest {
-    base::Bytes content;
 };
 
 struct ResolveRequest {
@@ -103,9 +100,10 @@ struct DialRequest {
 
 using ControlRequest =
     std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest, LogLevelRequest,
-                 DeliverRequest, PublishRequest, ResolveRequest, CacheRequest, WhyRequest, AdmissionRequest,
-                 AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest, HealthRequest,
-                 NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest, DialledRequest>;
+                 DeliverRequest, PubRequest, SubRequest, TopicsRequest, ResolveRequest, CacheRequest, WhyRequest,
+                 AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest,
+                 HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest,
+                 DialledRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

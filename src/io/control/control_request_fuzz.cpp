@@ -8,6 +8,7 @@
 #include "io/control/control_request.hpp"
 #include "io/control/node_registry.hpp"
 #include "io/control/supervisor_registry.hpp"
+#include "io/events/event_clients.hpp"
 
 using namespace grapevine;
 
@@ -19,6 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         GRAPEVINE_ASSERT(!request.error().message.empty(), "a refusal says why");
         GRAPEVINE_ASSERT(answer.find('\n') == std::string::npos, "an answer is one line");
     }
+    if (const auto frame = io::peek_client_frame({data, size}); frame && *frame)
+        GRAPEVINE_ASSERT(io::kClientFrameHeadBytes + (*frame)->size() <= size, "a frame lies within what has come");
     if (const auto record = io::decode_record<io::NodeRecord>(text); record) {
         const auto again = io::decode_record<io::NodeRecord>(io::encode_record(*record));
         GRAPEVINE_ASSERT(again && *again == *record, "a record survives its encoding");

@@ -79,8 +79,8 @@ TEST(ControlRequest, DecodesEachOperation) {
     EXPECT_TRUE(std::holds_alternative<TrustRequest>(*decode_control_request(R"({"op":"trust",)" + authority + '}')));
     const auto distrust = decode_control_request(R"({"op":"distrust","force":true,)" + authority + '}');
     EXPECT_TRUE(std::get<DistrustRequest>(*distrust).force);
-    const auto publish = decode_control_request(R"({"op":"publish","payload_base64":"aGVsbG8="})");
-    EXPECT_EQ(base::to_text(std::get<PublishRequest>(*publish).content), "hello");
+    const auto publish = decode_control_request(R"({"op":"pub","topic":"acme/a","headers":{"k":"v"}})");
+    EXPECT_EQ(std::get<PubRequest>(*publish).headers, (wire::EventHeaders{{"k", "v"}}));
 }
 
 TEST(ControlRequest, RefusesEverythingElseByName) {
@@ -99,8 +99,10 @@ TEST(ControlRequest, RefusesEverythingElseByName) {
         {R"({"op":"trust","authority":"ab","force":true})", "unknown member 'force'"},
         {R"({"op":"distrust"})", "'authority': "},
         {R"({"op":"ls","all":true})", "unknown member 'all'"},
-        {R"({"op":"publish","payload_base64":"!"})", "'payload_base64' must be base64"},
-        {R"({"op":"publish","name":"x"})", "unknown member 'name'"},
+        {R"({"op":"send","name":"x","payload_base64":"!"})", "'payload_base64' must be base64"},
+        {R"({"op":"pub","topic":"a/*"})", "'*' is for patterns only"},
+        {R"({"op":"sub","pattern":"a/**","from":"then"})", "'from' must be start or now"},
+        {R"({"op":"topics","name":"x"})", "unknown member 'name'"},
         {R"({"op":"ping"})", "'name' must be a string of 1 to 256 bytes"},
         {R"({"op":"ping","name":""})", "'name' must be a string of 1 to 256 bytes"},
         {R"({"op":"ping","name":")" + std::string(257, 'a') + "\"}", "'name' must be a string of 1 to 256 bytes"},

@@ -16,6 +16,8 @@
 #include "io/control/network_view.hpp"
 #include "io/control/node_views.hpp"
 #include "io/control/why_view.hpp"
+#include "io/events/event_clients.hpp"
+#include "io/events/event_views.hpp"
 #include "stack/services.hpp"
 #include "wire/names.hpp"
 
@@ -40,7 +42,10 @@ base::Result<std::unique_ptr<NodeControl>> NodeControl::start(Host& host, NodeRe
 NodeControl::NodeControl(Host& host, NodeRecord record, LoadRunner& loads, std::function<void()> stop)
     : host_(host), record_(std::move(record)), loads_(loads), stop_(std::move(stop)) {}
 
+NodeControl::~NodeControl() = default;
+
 void NodeControl::on_gone(ClientId client) {
+    surveys_.erase(client);
     loads_.stop_load(client);
     end_faults(client);
 }
@@ -62,7 +67,9 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                        server_->answer(client, encode_log_level(log));
                    },
                    [&](const DeliverRequest& wanted) { deliver(client, wanted.submission); },
-                   [&](const PublishRequest& wanted) { publish(client, wanted); },
+                   [&](const PubRequest& wanted) { stream_events(client, wanted); },
+                   [&](const SubRequest& wanted) { stream_events(client, wanted); },
+                   [&](const TopicsRequest& wanted) { survey_topics(client, wanted); },
                    [&](const ResolveRequest& wanted) { resolve(client, wanted); },
                    [&](const CacheRequest&) { server_->answer(client, encode_cache(host_)); },
                    [&](const WhyRequest& wanted) { server_->answer(client, encode_why(host_, wanted.name)); },
@@ -141,14 +148,18 @@ void NodeControl::deliver(ClientId client, delivery::Submission submission) {
     host_.touch();
 }
 
-void NodeControl::publish(ClientId client, const PublishRequest& wanted) {
-    const auto what = host_.stack().services()->publications.publish(wanted.content, host_.now());
-    host_.touch();
-    server_->answer(client, what ? encode_published(*what) : encode_control_error(publish_error(what.error())));
-    if (!what || server_->watchers() == 0) return;
-    // An author has no report of its own; who watches it sees the publication all the same.
-    const stack::PublicationReport report = delivery::Published{*what, {}};
-    if (const auto line = encode_event(host_, report)) server_->publish(*line);
+void NodeControl::stream_events(ClientId client, std::variant<PubRequest, SubRequest> wanted) {
+    if (!event_clients_) event_clients_ = std::make_unique<EventClients>(host_);
+    if (!event_clients_->is_full()) return event_clients_->add(server_->detach(client), std::move(wanted));
+    server_->answer(
+        client, encode_control_error({base::ErrorCode::exhausted, "256 clients publish or subscribe here already"}));
+}
+
+void NodeControl::survey_topics(ClientId client, const TopicsRequest& wanted) {
+    surveys_[client] = std::make_unique<TopicSurvey>(host_, wanted, [this, client](const std::string& answer) {
+        surveys_.erase(client);
+        server_->answer(client, answer);
+    });
 }
 
 void NodeControl::answer_admission(ClientId client, const base::Status& done) {

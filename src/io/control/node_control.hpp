@@ -17,6 +17,9 @@
 
 namespace grapevine::io {
 
+class EventClients;
+class TopicSurvey;
+
 // Runs the loads that clients ask for: the node's owner.
 class LoadRunner {
 public:
@@ -37,6 +40,8 @@ public:
     // leave the mesh.
     static base::Result<std::unique_ptr<NodeControl>> start(Host& host, NodeRecord record, LoadRunner& loads,
                                                             std::function<void()> stop);
+
+    ~NodeControl() override;
 
     // Clients may inject faults from now on.
     void allow_faults() { faults_.emplace(host_); }
@@ -61,7 +66,8 @@ private:
     void ping_found(ClientId client, const std::string& name, const fabric::Outcome& outcome);
     void finish_ping(const stack::PingDone& done);
     void deliver(ClientId client, delivery::Submission submission);
-    void publish(ClientId client, const PublishRequest& wanted);
+    void stream_events(ClientId client, std::variant<PubRequest, SubRequest> wanted);
+    void survey_topics(ClientId client, const TopicsRequest& wanted);
     void admit(ClientId client, const AdmitRequest& wanted);
     base::Status distrust(const DistrustRequest& wanted);
     // When what was told is written down: the host tells of it in its next turn.
@@ -94,6 +100,8 @@ private:
     };
     std::map<delivery::MessageSequence, PendingAnswer> deliveries_;  // Likewise.
     std::map<fabric::QueryId, PendingAnswer> queries_;               // Likewise.
+    std::map<ClientId, std::unique_ptr<TopicSurvey>> surveys_;       // Likewise.
+    std::unique_ptr<EventClients> event_clients_;
 };
 
 }  // namespace grapevine::io

@@ -154,34 +154,6 @@ void fill(json::object& out, const stack::LimitKept& event, const stack::Stack&)
     out["broken_for_ms"] = json_ms(event.broken_for);
 }
 
-void fill_announcement(json::object& out, const delivery::Announcement& what) {
-    out["id"] = what.author.hex();
-    out["number"] = what.number;
-    out["hash"] = base::hex_encode(what.hash);
-    out["bytes"] = what.size;
-}
-
-void fill(json::object& out, const delivery::Published& event) {
-    out["event"] = "published";
-    fill_announcement(out, event.what);
-}
-
-void fill(json::object& out, const delivery::Missed& event) {
-    out["event"] = "publication_missed";
-    fill_announcement(out, event.what);
-    out["cause"] = delivery::name(event.cause);
-}
-
-// False for what is for the author alone.
-bool fill_publication(json::object& out, const stack::PublicationReport& report) {
-    return std::visit(base::Overloaded{[](const delivery::PublishRoom&) { return false; },
-                                       [&](const auto& seen) {
-                                           fill(out, seen);
-                                           return true;
-                                       }},
-                      report);
-}
-
 void fill(json::object& out, const stack::Left&, const stack::Stack&) {
     out["event"] = "leaving";
 }
@@ -347,26 +319,6 @@ base::Error delivery_error(delivery::SubmitRefusal refusal, std::string_view nam
     return {base::ErrorCode::invalid, subject + "a deadline is 1 ms to 60 s"};
 }
 
-std::string encode_published(const delivery::Announcement& what) {
-    return json::serialize(json::object{
-        {"ok", true}, {"number", what.number}, {"hash", base::hex_encode(what.hash)}, {"bytes", what.size}});
-}
-
-base::Error publish_error(delivery::PublishRefusal refusal) {
-    switch (refusal) {
-        case delivery::PublishRefusal::empty: return {base::ErrorCode::invalid, "publication: empty"};
-        case delivery::PublishRefusal::too_large:
-            return {base::ErrorCode::invalid,
-                    "publication: more than " + std::to_string(delivery::kPublicationMax) + " bytes"};
-        case delivery::PublishRefusal::full:
-            return {base::ErrorCode::exhausted, "publication: this node keeps too many of its own already"};
-        case delivery::PublishRefusal::ahead:
-            return {base::ErrorCode::exhausted, "publication: the mesh has not fetched what was published before"};
-        case delivery::PublishRefusal::no_mesh: break;
-    }
-    return {base::ErrorCode::failed, "publication: this node is in no mesh, or is leaving"};
-}
-
 std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
     json::object out;
     out["unix_ms"] = host.runtime().wall_now().unix_ms;
@@ -377,8 +329,7 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
             [&](const stack::FabricReport& report) { return fill_fabric(out, report); },
             [](const stack::ByteStreamEvent&) { return false; }, [](const stack::RevocationsLearned&) { return false; },
             [](const stack::TicketReplaced&) { return false; }, [](const stack::AuthoritiesChanged&) { return false; },
-            [&](const stack::PublicationReport& report) { return fill_publication(out, report); },
-            [](const stack::TopicFlow&) { return false; },
+            [](const stack::EventReport&) { return false; }, [](const stack::TopicFlow&) { return false; },
             [&](const stack::WatchReport& report) {
                 std::visit([&](const auto& seen) { fill(out, seen); }, report);
                 return true;

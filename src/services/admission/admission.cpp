@@ -172,7 +172,8 @@ void Admission::on_revocations(ListSource source, base::ByteView envelope) {
         return std::holds_alternative<admission::RevocationsChanged>(effect);
     });
     const base::Bytes list(envelope.begin(), envelope.end());
-    if (changed && (source == ListSource::session || source == ListSource::here)) kernel_.broadcast_to_mesh(list);
+    if (changed && (source == ListSource::session || source == ListSource::here))
+        overlay_.broadcast_on(overlay_.mesh_topic(), list);
     // A revoked neighbour gets the list whole: it would have no time to ask for it.
     for (const admission::Effect& effect : effects) {
         const auto* revoked = std::get_if<admission::Revoked>(&effect);

@@ -62,9 +62,13 @@ public:
     void on_change(std::function<void()> listener) override { listeners_.push_back(std::move(listener)); }
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override { return state_.is_member(peer); }
     [[nodiscard]] bool is_guest(const base::EndpointId& peer) const override { return state_.is_guest(peer); }
-    bool admits_author(const base::EndpointId& author, std::string_view type, base::ByteView ticket) override {
-        return state_.admits_author(author, type, ticket, entry_of(author), kernel_.now());
+    [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const override {
+        return state_.ticket_of(peer);
     }
+    [[nodiscard]] bool trusts(const base::EndpointId& authority) const override {
+        return state_.gatekeeper().trusts(authority);
+    }
+    [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return state_.visit_tickets(); }
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                      const base::EndpointId& authority) override {
         return present().admits_foreign(author, digest, authority);

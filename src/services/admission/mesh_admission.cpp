@@ -186,12 +186,17 @@ fabric::Admission MeshAdmission::judge_foreign(std::string_view mesh, const base
     return ticket ? fabric::Admission::admitted : fabric::Admission::refused;
 }
 
-bool MeshAdmission::admits_author(const base::EndpointId& author, std::string_view type, base::ByteView ticket,
-                                  Entry entry, base::TimePoint now) {
-    if (is_member(author)) return true;
-    const auto verdict = gatekeeper_.judge({author, admission::Use::member, type, ticket}, now, wall(now));
-    release_unused(author, entry);
-    return std::holds_alternative<admission::Grant>(verdict);
+base::ByteView MeshAdmission::ticket_of(const base::EndpointId& peer) const {
+    for (const admission::Use use : {admission::Use::member, admission::Use::visitor})
+        if (const admission::HolderEntry* entry = gatekeeper_.holders().find({peer, use})) return entry->ticket;
+    return {};
+}
+
+std::vector<base::ByteView> MeshAdmission::visit_tickets() const {
+    std::vector<base::ByteView> tickets;
+    for (const auto& [mesh, ticket] : visits_)
+        tickets.emplace_back(ticket);
+    return tickets;
 }
 
 bool MeshAdmission::is_member(const base::EndpointId& peer) const {

@@ -92,9 +92,9 @@ public:
                                         base::TimePoint now);
     // directory::Admission.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
-    // Whether the author of a signed message is a member, or would be by this ticket. `entry`: whether it has one.
-    [[nodiscard]] bool admits_author(const base::EndpointId& author, std::string_view type, base::ByteView ticket,
-                                     Entry entry, base::TimePoint now);
+    // As Credentials has them.
+    [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const;
+    [[nodiscard]] std::vector<base::ByteView> visit_tickets() const;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
     // For other meshes. Tickets are judged at the time of the last at().
     fabric::Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
@@ -26,15 +27,18 @@ public:
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     // A member, or an admitted visitor from another mesh.
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
-    // Whether the author of a signed message is a member, or would be by this ticket.
-    [[nodiscard]] virtual bool admits_author(const base::EndpointId& author, std::string_view type,
-                                             base::ByteView ticket) = 0;
+    // The ticket with which the peer was admitted, as a member or else as a visitor. Empty: it is not.
+    [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
+    // Whether its tickets count in this node's mesh.
+    [[nodiscard]] virtual bool trusts(const base::EndpointId& authority) const = 0;
 
     // Other meshes. Whether `authority` has admitted the author of this digest, whose signature was checked.
     [[nodiscard]] virtual fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                                            const base::EndpointId& authority) = 0;
     // Who has signed this node's ticket for that mesh, if it has one.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const = 0;
+    // This node's tickets for other meshes.
+    [[nodiscard]] virtual std::vector<base::ByteView> visit_tickets() const = 0;
     // Decides which ticket the peer is shown.
     virtual void learn_mesh(const base::EndpointId& peer, std::string_view mesh) = 0;
 };

@@ -13,7 +13,9 @@ public:
     void on_change(std::function<void()>) override {}
     [[nodiscard]] bool is_member(const base::EndpointId&) const override { return true; }
     [[nodiscard]] bool is_guest(const base::EndpointId&) const override { return true; }
-    bool admits_author(const base::EndpointId&, std::string_view, base::ByteView) override { return true; }
+    [[nodiscard]] base::ByteView ticket_of(const base::EndpointId&) const override { return {}; }
+    [[nodiscard]] bool trusts(const base::EndpointId&) const override { return false; }
+    [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return {}; }
     fabric::Admission admits_foreign(const base::EndpointId&, const wire::Digest&, const base::EndpointId&) override {
         return fabric::Admission::admitted;
     }

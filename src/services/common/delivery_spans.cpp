@@ -4,6 +4,19 @@
 
 namespace grapevine::services {
 
+namespace {
+
+constexpr std::string_view kTraceHeader = "traceparent";
+
+std::optional<base::TraceContext> context_in(const wire::EventHeaders& headers) {
+    for (const auto& [name, value] : headers)
+        if (name == kTraceHeader)
+            if (const auto context = base::TraceContext::parse(value)) return *context;
+    return std::nullopt;
+}
+
+}  // namespace
+
 namespace spans = telemetry::spans;
 
 namespace {
@@ -162,28 +175,27 @@ void DeliverySpans::asker_gone(fabric::AskRef ref) {
     end(answers_, ref, "the asker has gone");
 }
 
-base::TraceContext DeliverySpans::published(const delivery::Announcement& what, base::TimePoint now) {
-    if (!wants(spans::kPublish) || !may_begin(now)) return {};
+std::optional<wire::EventHeaders> DeliverySpans::publishing(std::string_view topic, const wire::EventHeaders& headers,
+                                                            std::size_t bytes, base::TimePoint now) {
+    if (!wants(spans::kPublish) || context_in(headers) || !may_begin(now)) return std::nullopt;
     telemetry::OpenSpan span = recorder_->begin(spans::kPublish);
-    span.set("number", static_cast<std::int64_t>(what.number)).set("size_bytes", static_cast<std::int64_t>(what.size));
+    span.set("topic", topic).set("size_bytes", static_cast<std::int64_t>(bytes));
     const base::TraceContext context = recorder_->outgoing(span);
     recorder_->end(std::move(span));
-    return context;
+    wire::EventHeaders traced = headers;
+    traced.emplace_back(kTraceHeader, context.traceparent());
+    return context.sampled && wire::check_event(bytes, traced) ? std::optional(std::move(traced)) : std::nullopt;
 }
 
-void DeliverySpans::announced(const delivery::Announcement& what, const base::TraceContext& context,
-                              base::TimePoint now) {
-    if (!context.is_valid() || !wants(spans::kPublishFetch) || fetches_.size() >= kOpenMax) return;
-    const auto offset = tracer_.offset_of(what.author, context, now);
-    Named& named = fetches_[what];
-    named = {{}, recorder_->begin_remote(spans::kPublishFetch, context, offset)};
-    named.span.set("number", static_cast<std::int64_t>(what.number))
-        .set("size_bytes", static_cast<std::int64_t>(what.size));
-    tracer_.describe(named.span, what.author);
-}
-
-void DeliverySpans::fetched(const delivery::Announcement& what, std::string_view error) {
-    end(fetches_, what, error);
+void DeliverySpans::received(const base::EndpointId& publisher, const wire::BatchEvent& event, base::TimePoint now) {
+    if (event.headers.size() <= kTraceHeader.size() || !wants(spans::kReceive)) return;
+    const auto context = context_in(wire::read_headers(event));
+    if (!context) return;
+    telemetry::OpenSpan span =
+        recorder_->begin_remote(spans::kReceive, *context, tracer_.offset_of(publisher, *context, now));
+    span.set("topic", event.topic).set("size_bytes", static_cast<std::int64_t>(event.payload.size()));
+    tracer_.describe(span, publisher);
+    recorder_->end(std::move(span));
 }
 
 void DeliverySpans::end_all(std::string_view why) {
@@ -195,7 +207,6 @@ void DeliverySpans::end_all(std::string_view why) {
     end_each(handles_);
     end_each(queries_);
     end_each(answers_);
-    end_each(fetches_);
 }
 
 }  // namespace grapevine::services

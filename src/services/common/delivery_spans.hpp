@@ -1,7 +1,7 @@
 #pragma once
 
-// Creates the spans of deliveries and name lookups. One trace runs from the sender, through any gateways that are
-// asked, to the handler and back.
+// Creates the spans of deliveries, name lookups and events. One trace runs from the sender, through any gateways that
+// are asked, to the handler and back.
 //
 // Rules
 //  1. mesh.deliver lasts from a message's submission to its outcome, and its context travels with the message. Its
@@ -11,8 +11,8 @@
 //     mesh.resolve.answer, which includes any lookup that it makes in turn.
 //  3. A node may send ten thousand messages a second, so kBegun limits how many start a trace. Receivers trace only
 //     messages that carry a context. At most kOpenMax spans of each kind are open; further ones are not recorded.
-//  4. mesh.publish marks an own announcement, and its context travels with it. At each receiver, mesh.publish.fetch
-//     lasts until the content has arrived or is missed.
+//  4. mesh.publish marks an event that has no header `traceparent` yet, and gives it one. At each subscriber,
+//     mesh.receive is a child of what that header names.
 //  5. Without a recorder, or if the filter refuses a span, a call costs a branch or two.
 
 #include <cstddef>
@@ -28,10 +28,10 @@
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "delivery/delivery_types.hpp"
-#include "delivery/publication_types.hpp"
 #include "fabric/query.hpp"
 #include "node/tracer.hpp"
 #include "telemetry/recorder.hpp"
+#include "wire/event_batch.hpp"
 #include "wire/resolve.hpp"
 
 namespace grapevine::services {
@@ -71,10 +71,11 @@ public:
     void query_answered(fabric::AskRef ref, wire::Resolved& answer);
     void asker_gone(fabric::AskRef ref);
 
-    // The context for the announcement; and the receiver's side, with nothing wrong or what was.
-    base::TraceContext published(const delivery::Announcement& what, base::TimePoint now);
-    void announced(const delivery::Announcement& what, const base::TraceContext& context, base::TimePoint now);
-    void fetched(const delivery::Announcement& what, std::string_view error);
+    // The headers with which the event is to be published, if they are others.
+    [[nodiscard]] std::optional<wire::EventHeaders> publishing(std::string_view topic,
+                                                               const wire::EventHeaders& headers, std::size_t bytes,
+                                                               base::TimePoint now);
+    void received(const base::EndpointId& publisher, const wire::BatchEvent& event, base::TimePoint now);
 
     void end_all(std::string_view why);
 
@@ -100,7 +101,6 @@ private:
     std::map<delivery::HandleId, Named> handles_;
     std::map<fabric::QueryId, Named> queries_;
     std::map<fabric::AskRef, Named> answers_;
-    std::map<delivery::Announcement, Named> fetches_;
 };
 
 }  // namespace grapevine::services

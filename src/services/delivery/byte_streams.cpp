@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "wire/publication.hpp"
+#include "wire/event_holders.hpp"
 
 namespace grapevine::services {
 

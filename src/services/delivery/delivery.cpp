@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "wire/event_holders.hpp"
 #include "wire/names.hpp"
 
 namespace grapevine::services {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "wire/event_holders.hpp"
 #include "wire/names.hpp"
-#include "wire/publication.hpp"
 #include "wire/watch.hpp"
 
 namespace grapevine::services {
@@ -70,9 +70,9 @@ delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Res
 // The candidates for a name in this node's mesh.
 delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
     const auto [name, service] = wire::split_service(whole);
-    if (const auto id = wire::parse_chunk_target(name)) return std::vector<delivery::Candidate>{{*id, standing(*id)}};
-    if (const auto watched = wire::parse_watch_target(name))
-        return std::vector<delivery::Candidate>{{watched->gateway, delivery::Fitness::good}};
+    if (wire::is_reserved_name(name))
+        if (const auto gateway = base::EndpointId::parse(name.substr(0, name.find('#'))))
+            return std::vector<delivery::Candidate>{{*gateway, delivery::Fitness::good}};
     if (name.find('.') == std::string_view::npos) {
         const auto id = base::EndpointId::parse(name);
         if (!id) return fails(delivery::ResolveFailure::no_such_node);

@@ -4,8 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/hashes.hpp"
 #include "base/overloaded.hpp"
 #include "fabric/duty.hpp"
+#include "wire/event_holders.hpp"
 
 namespace grapevine::services {
 
@@ -30,6 +32,19 @@ fabric::ResolverConfig resolver_config(const node::MeshConfig& mesh, fabric::Adm
     config.verified = mesh.verified;
     config.admits = &admits;
     return config;
+}
+
+// The same on every gateway that knows the same holders.
+wire::MeshHoldings holdings_of(const directory::Directory& directory) {
+    wire::MeshHoldings holdings;
+    for (const auto& [id, entry] : directory.entries()) {
+        const wire::Digest& digest = entry.digest();
+        if (digest.holdings.all().empty()) continue;
+        holdings.tenants.add(digest.holdings.all());
+        const wire::HoldersPage one{{}, {{id, digest.type, digest.started_unix_ms, digest.holdings}}};
+        holdings.version += static_cast<std::uint32_t>(base::siphash({}, wire::encode(one)));
+    }
+    return holdings;
 }
 
 }  // namespace
@@ -58,7 +73,9 @@ fabric::OwnFacts MeshFabric::facts() const {
         facts.gateways.push_back({id, entry->digest().addrs});
     }
     if (!on_duty) return facts;
+    facts.holdings = holdings_of(directory_);
     if (admission_.authority()) {
+        if (!facts.holdings.tenants.empty()) facts.holdings.tenants.add("*");
         facts.authority = admission_.authority();
         facts.ticket = admission_.own_ticket();
         return facts;

@@ -17,7 +17,7 @@ TEST_F(WatchServing, RefusesByCauseAndNamesNobody) {
     };
     const std::string mine = wire::watch_target({gateway_.id(), wire::WatchSubject::directory});
     open(gateway_, 50, wire::watch_target({key(3).id(), wire::WatchSubject::directory}));
-    open(gateway_, 50, gateway_.id().hex() + "#publication");
+    open(gateway_, 50, gateway_.id().hex() + "#holders");
     open(gateway_, 50, wire::watch_target({gateway_.id(), wire::WatchSubject::meshes}));
     open(gateway_, 10, wire::watch_target({gateway_.id(), wire::WatchSubject::meshes}));
     open(gateway_, 50, mine);

@@ -41,6 +41,7 @@ struct ClusterSpec {
     OnDeath on_death = OnDeath::leave_dead;
     Admission admission = Admission::open;
     bool allow_faults = false;  // As the setting of a node.
+    std::string keep{};         // A pattern of events that the gateways keep.
     bool has_relays = false;    // Gateways serve relays, and the other nodes of their meshes use them.
 
     [[nodiscard]] std::size_t nodes_per_mesh() const;

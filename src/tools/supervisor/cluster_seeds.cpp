@@ -73,6 +73,7 @@ base::Result<ChildId> Cluster::add(const std::string& mesh, const std::string& t
     node.budgets = budgets;
     node.data_dir = free_data_dir(mesh, type);
     node.allow_faults = spec_.allow_faults;
+    if (node.type == "gateway") node.keep = spec_.keep;
     node.serves_relay = spec_.has_relays && type == node::kGatewayType;
     const auto id = supervisor_->add(std::move(node));
     if (id) members_.try_emplace(*id);

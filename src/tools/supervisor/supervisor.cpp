@@ -113,6 +113,7 @@ std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seed
         for (const std::filesystem::path& ticket : spec.tickets)
             append("--ticket", ticket.string());
     }
+    if (!spec.keep.empty()) command.insert(command.end(), {"--keep", spec.keep});
     if (spec.allow_faults) command.emplace_back("--allow-faults");
     const auto append_budget = [&append](const char* flag, std::uint32_t given, std::uint32_t of_type) {
         if (given != 0 || of_type != 0) append(flag, std::to_string(given != 0 ? given : of_type));

@@ -53,6 +53,7 @@ struct NodeSpec {
     std::vector<std::filesystem::path> tickets{};  // and the node's own ticket, and those for visits.
     bool allow_faults = false;                     // As the setting of a node.
     bool serves_relay = false;
+    std::string keep{};  // A pattern of events.
 };
 
 // Tickets by which a node enters its mesh and, a gateway, the fabric. They change from one incarnation to the next: a

@@ -129,7 +129,8 @@ private:
     }
 
     void draw(const Terminal& terminal, Detail detail) {
-        screen_.draw(cluster_lines(terminal, cluster_, cluster_.sample(detail), console_view(), load_shown()));
+        screen_.draw(
+            cluster_lines(terminal, cluster_, cluster_.sample(detail), console_view(), load_shown(), events_shown()));
     }
 
     // The gateway of the first mesh writes to the brokers of the second, or of its own if that is the only one. It
@@ -143,6 +144,16 @@ private:
         load_.emplace(runtime_, gateway->spec.data_dir,
                       R"({"op":"produce","name":")" + shown_.name + R"(","rate":)" + std::to_string(shown_.rate) + "}");
     }
+
+    void start_events() {
+        const Child* from = cluster_.find_ready("mesh1", "broker");
+        const Child* to = cluster_.find_ready(options_.cluster.meshes > 1 ? "mesh2" : "mesh1", "gateway");
+        if (options_.events == 0 || events_ || from == nullptr || to == nullptr) return;
+        events_.emplace(runtime_, EventsShown{.from = from->name, .to = to->name}, from->spec.data_dir,
+                        to->spec.data_dir, options_.events);
+    }
+
+    [[nodiscard]] const EventsShown* events_shown() const { return events_ ? &events_->shown() : nullptr; }
 
     [[nodiscard]] std::optional<LoadShown> load_shown() const {
         if (!load_) return std::nullopt;
@@ -165,6 +176,7 @@ private:
     void on_converged() {
         if (!std::exchange(ever_converged_, true)) cluster_.mark();
         start_load();
+        start_events();
         if (states_)
             print_state();
         else if (!options_.json && !inspect_terminal(STDOUT_FILENO).live)
@@ -172,7 +184,7 @@ private:
     }
 
     [[nodiscard]] std::string state() {
-        return cluster_json(cluster_, cluster_.sample(Detail::with_pss), console_view(), load_shown());
+        return cluster_json(cluster_, cluster_.sample(Detail::with_pss), console_view(), load_shown(), events_shown());
     }
 
     // Nobody here waits for the reader of these lines: one that is slow gets the newest state when it reads again.
@@ -229,6 +241,7 @@ private:
         if (std::exchange(stopping_, true)) return;
         exit_code_ = exit_code;
         load_.reset();
+        events_.reset();
         // In a turn of its own: what stops this may be a request that it is just carrying out.
         runtime_.post([this] { control_.reset(); });
         cluster_.stop([this] {
@@ -253,6 +266,7 @@ private:
     std::optional<ConsoleChild> console_;
     std::optional<LoadFollower> load_;
     LoadShown shown_;
+    std::optional<EventFlow> events_;
     Cluster cluster_;  // It calls the members above until it is gone.
     std::unique_ptr<SupervisorControl> control_;
 };

@@ -17,6 +17,7 @@ namespace {
 constexpr std::string_view kDefaultPerMesh = "broker=3,gateway=2,compute=2,registry=2";
 constexpr base::Duration kDurationMax = std::chrono::hours(30 * 24);
 constexpr std::uint64_t kRateMax = 1'000'000;
+constexpr std::uint64_t kEventRateMax = 1000;
 
 base::Result<TypeCount> parse_type_count(std::string_view item) {
     const std::size_t equals = item.find('=');
@@ -60,7 +61,8 @@ base::Status read_alerts(const cli::Parsed& parsed, UpOptions& options) {
 }
 
 base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
-    for (const std::string flag : {"--per-mesh", "--produce", "--respawn", "--closed", "--relays", "--allow-faults"})
+    for (const std::string flag :
+         {"--per-mesh", "--produce", "--events", "--respawn", "--closed", "--relays", "--allow-faults"})
         if (parsed.has(flag)) return base::invalid(flag + ": cannot be used with --in-process");
     const auto nodes = cli::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
     if (!nodes) return tl::unexpected(nodes.error());
@@ -86,6 +88,8 @@ std::vector<cli::Flag> up_flags() {
          "keep the nodes' data and identities here (default: fresh, removed at the end)"},
         {"--produce", cli::Arity::one, "RATE",
          "a gateway of mesh1 sends so many messages a second to mesh2.broker (with one mesh, to mesh1.broker)"},
+        {"--events", cli::Arity::one, "RATE",
+         "so many events a second flow from mesh1 to mesh2 on demo/orders; gateways keep demo/**"},
         {"--respawn", cli::Arity::none, "", "start a node that died again, with the same identity"},
         {"--closed", cli::Arity::none, "",
          "closed meshes: an authority of each in the data directory, and a ticket for each node"},
@@ -126,12 +130,14 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
         if (!duration) return tl::unexpected(duration.error());
         options.duration = *duration;
     }
-    if (parsed.has("--produce")) {
-        const auto rate = cli::parse_number("--produce", parsed.text("--produce"), 1, kRateMax);
+    for (const auto& [flag, value, most] : {std::tuple("--produce", &options.produce, std::uint64_t{kRateMax}),
+                                            std::tuple("--events", &options.events, kEventRateMax)}) {
+        if (!parsed.has(flag)) continue;
+        const auto rate = cli::parse_number(flag, parsed.text(flag), 1, most);
         if (!rate) return tl::unexpected(rate.error());
         if (!has_type(options.cluster, "gateway") || !has_type(options.cluster, "broker"))
-            return base::invalid("--produce: needs a gateway and a broker in each mesh (--per-mesh)");
-        options.produce = *rate;
+            return base::invalid(std::string(flag) + ": needs a gateway and a broker in each mesh (--per-mesh)");
+        *value = *rate;
     }
     options.cluster.has_relays = parsed.has("--relays");
     if (options.cluster.has_relays) {
@@ -142,6 +148,7 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     options.data_dir = parsed.text("--data-dir");
     options.cluster.on_death = parsed.has("--respawn") ? OnDeath::respawn : OnDeath::leave_dead;
     options.cluster.allow_faults = parsed.has("--allow-faults");
+    if (parsed.has("--events")) options.cluster.keep = "demo/**";
     options.cluster.admission = parsed.has("--closed") ? Admission::closed : Admission::open;
     options.json = parsed.has("--json");
     options.console = !parsed.has("--no-console") && !parsed.has("--no-collector");

@@ -213,9 +213,10 @@ std::vector<std::size_t> visible_rows(const std::vector<bool>& well, std::size_t
 
 std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& cluster,
                                        const std::vector<ClusterRow>& rows, const ConsoleView& console,
-                                       const std::optional<LoadShown>& load) {
+                                       const std::optional<LoadShown>& load, const EventsShown* events) {
     const auto summaries = summaries_of(rows);
-    const std::size_t beside = kLinesBesideRows + summaries.size() + (console.url.empty() ? 0 : 1) + (load ? 1 : 0);
+    const std::size_t beside = kLinesBesideRows + summaries.size() + (console.url.empty() ? 0 : 1) + (load ? 1 : 0) +
+                               (events != nullptr ? 1 : 0);
     const std::size_t fits = terminal.rows > beside ? terminal.rows - beside : 1;
     const std::size_t room = rows.size() == fits + 1 ? rows.size() : fits;  // A note would take the place of the row.
     std::vector<bool> well;
@@ -235,24 +236,32 @@ std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& 
         lines.push_back(summary_line(terminal, name, mesh));
     }
     if (load) lines.push_back(load_line(terminal, *load));
+    if (events != nullptr)
+        lines.push_back(tinted(terminal, Tint::bold, "events") + "  " + events->topic + " from " + events->from +
+                        " to " + events->to + "  " + std::to_string(events->stored) + " stored  " +
+                        std::to_string(events->received) + " received  " + std::to_string(events->gaps) + " gaps");
     if (terminal.live)
         lines.push_back(tinted(terminal, Tint::dim, terminal.columns < kWideFooter ? kShortFooter : kFooter));
     return lines;
 }
 
 std::string cluster_json(const Cluster& cluster, const std::vector<ClusterRow>& rows, const ConsoleView& console,
-                         const std::optional<LoadShown>& load) {
+                         const std::optional<LoadShown>& load, const EventsShown* events) {
     boost::json::array nodes;
     for (const ClusterRow& row : rows)
         if (row.state != ChildState::ended && row.state != ChildState::waiting) nodes.emplace_back(node_object(row));
-    boost::json::value converged_ms, shown_load;  // null
+    boost::json::value converged_ms, shown_load, shown_events;  // null
     if (cluster.converged()) converged_ms = base::in_ms(cluster.converged_after());
     if (load) shown_load = load_object(*load);
+    if (events != nullptr)
+        shown_events = {{"topic", events->topic},   {"from", events->from},         {"to", events->to},
+                        {"stored", events->stored}, {"received", events->received}, {"gaps", events->gaps}};
     return cli::json_line({{"converged", cluster.converged()},
                            {"converged_ms", converged_ms},
                            {"collector", text_or_null(console.collects ? console.url : "")},
                            {"console", text_or_null(console.url.empty() ? "" : console.link)},
                            {"load", shown_load},
+                           {"events", shown_events},
                            {"nodes", std::move(nodes)}});
 }
 

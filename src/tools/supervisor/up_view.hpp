@@ -12,6 +12,7 @@
 #include "command/shared/stdio.hpp"
 #include "command/shared/terminal.hpp"
 #include "tools/supervisor/cluster.hpp"
+#include "tools/supervisor/event_flow.hpp"
 
 namespace grapevine::apps {
 
@@ -41,11 +42,11 @@ std::vector<std::size_t> visible_rows(const std::vector<bool>& well, std::size_t
 // left out are rows of nodes that are well, if possible.
 std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& cluster,
                                        const std::vector<ClusterRow>& rows, const ConsoleView& console,
-                                       const std::optional<LoadShown>& load = {});
+                                       const std::optional<LoadShown>& load = {}, const EventsShown* events = nullptr);
 
 // {"converged":..,"converged_ms":..,"collector":..,"console":..,"nodes":[...]}, one line. converged_ms is null while
 // not converged, collector the console's URL or null, console its link or null, load an object or null.
 std::string cluster_json(const Cluster& cluster, const std::vector<ClusterRow>& rows, const ConsoleView& console,
-                         const std::optional<LoadShown>& load = {});
+                         const std::optional<LoadShown>& load = {}, const EventsShown* events = nullptr);
 
 }  // namespace grapevine::apps

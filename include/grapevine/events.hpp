@@ -1,0 +1,132 @@
+#pragma once
+
+/// Event streams (docs/topics.md). A publisher writes to its own log, also while it is offline. A subscriber gets every
+/// event once and in its publisher's order, or is told what is gone.
+///
+/// A topic is "acme/orders/eu": up to 16 parts and 255 characters. The first part is the tenant
+/// ([a-z0-9][a-z0-9-]{0,62}); the others have letters, digits and "-_.:@=+". In a pattern, "*" stands for one part, and
+/// a last "**" for the rest, which may be nothing.
+
+#include <chrono>
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace grapevine {
+
+/// What a node stores. Logs are in the folder "events" of its data directory, or in memory if it has none.
+struct EventLogOptions {
+    /// Makes the node a keeper: it copies the events of other nodes that match, and serves them. At most 16 patterns.
+    /// It needs a data directory.
+    std::vector<std::string> keep{};
+    /// For each tenant. Beyond this size, or age, the oldest events expire, a sixteenth at a time. 0 bytes stand for
+    /// 1 GiB on disk and 64 MiB in memory.
+    std::uint64_t retention_bytes = 0;
+    std::chrono::seconds retention_age = std::chrono::days(7);
+    /// Bytes by tenant, in place of `retention_bytes`: such a tenant's new events are refused while it has so much.
+    std::map<std::string, std::uint64_t> quotas{};
+};
+
+/// A place in the log that one publisher has for one tenant. With these two it names one event for ever.
+struct Position {
+    std::uint64_t epoch = 0;   ///< Increases with each start of the publisher.
+    std::uint64_t offset = 0;  ///< Counts events, also across epochs; it goes back only if the log has lost its end.
+    friend auto operator<=>(const Position&, const Position&) = default;
+};
+
+/// Names and values. At most 32, and 8 KiB in all; a name is printable ASCII without spaces. "traceparent" carries a
+/// W3C trace context.
+using Headers = std::vector<std::pair<std::string, std::string>>;
+
+struct PublishOptions {
+    Headers headers{};
+    std::uint32_t copies = 0;  ///< The event counts as stored only when so many keepers have synced it, too; 0 to 16.
+};
+
+/// Its views are valid until the next call of Subscription::next(), or the subscription's end.
+struct Event {
+    std::string_view topic;
+    std::span<const std::uint8_t> payload;
+    std::string_view publisher_id;
+    Position position;
+    std::chrono::sys_time<std::chrono::milliseconds> time;  ///< By the publisher's clock.
+    Headers headers;
+};
+
+/// Events that will not come. They may include some of topics that the pattern does not match.
+struct Gap {
+    enum class Reason {
+        expired,     ///< They are older than what any reachable holder has.
+        missing,     ///< They are damaged, were never copied, or are withheld.
+        superseded,  ///< Their publisher had lost them, and a copy turned up after later events were delivered.
+        denied       ///< No authority that this node knows had granted their topic to the publisher.
+    };
+    std::string publisher_id;
+    std::string tenant;
+    Position from, to;  ///< Without `to`.
+    Reason reason = Reason::expired;
+};
+/// "expired", "missing", "superseded", "denied".
+[[nodiscard]] std::string_view to_text(Gap::Reason reason);
+
+/// All was delivered that the reachable holders had. It comes once, and again after a holder has appeared with more.
+struct CaughtUp {
+    std::size_t unreachable = 0;  ///< Holders that may have more; Subscription::waiting_for() names them.
+};
+
+/// Something about one holder: a publisher or a keeper.
+struct HolderNote {
+    std::string holder_id;  ///< Empty: the node is still looking for holders.
+    std::string text;       ///< For people.
+};
+
+/// A HolderNote says that a holder has refused the subscription, or has broken a rule. It is tried again later.
+using Notification = std::variant<Event, Gap, CaughtUp, HolderNote>;
+
+struct SubscribeOptions {
+    enum class From {
+        now,    ///< What reaches a holder from now on, and perhaps what did in the last round trip.
+        start,  ///< All that is left. What has expired is reported as a gap.
+        time    ///< From the first event that was published at `time` or later, by its publisher's clock.
+    };
+    From from = From::now;
+    std::chrono::sys_time<std::chrono::nanoseconds> time{};
+    std::string cursor{};  ///< Of an earlier subscription to the same pattern, on any node. It replaces `from`.
+};
+
+/// For the thread of its node's loop. It ends when it is destroyed, and is empty once its node has gone.
+class Subscription {
+public:
+    ~Subscription();
+    Subscription(const Subscription&) = delete;
+    Subscription& operator=(const Subscription&) = delete;
+
+    /// Nothing: the callback of Node::subscribe() is called when there is more. Events that are not taken stay with
+    /// their holders, but for a few MiB.
+    [[nodiscard]] std::optional<Notification> next();
+    /// A line of text that stands for all that next() has returned, of about 130 characters for each publisher. Whoever
+    /// stores it together with its results processes each event exactly once. Once the node has gone, it is the
+    /// one that was returned last.
+    [[nodiscard]] std::string cursor() const;
+    /// The holders that have not answered, or have events that are still to come.
+    [[nodiscard]] std::vector<HolderNote> waiting_for() const;
+    /// Events that are known and not taken yet, of all topics of the tenants. It may be some seconds old.
+    [[nodiscard]] std::uint64_t lag() const;
+
+private:
+    friend class Node;
+    struct Impl;
+    Subscription();
+    std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace grapevine

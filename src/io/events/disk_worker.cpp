@@ -1,0 +1,169 @@
+#include "io/events/disk_worker.hpp"
+
+#include <cerrno>
+#include <csignal>
+#include <utility>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "io/files/fd.hpp"
+#include "io/files/files.hpp"
+#include "wire/digest.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+namespace fs = std::filesystem;
+using services::topics::DiskOp;
+using services::topics::DiskResult;
+
+constexpr int kLogFolderDepth = 3;  // The root, the tenant, the publisher.
+
+base::Status log_file_error(const fs::path& path, std::string_view action, int error = errno) {
+    return tl::unexpected(system_error(file_subject("event log", path), action, error));
+}
+
+base::Status list_log_files(const fs::path& root, DiskResult& result) {
+    std::error_code error;
+    for (fs::recursive_directory_iterator it(root, error), end; !error && it != end; it.increment(error))
+        if (it.depth() == 0 && !wire::parse_name("tenant", it->path().filename().string()))
+            it.disable_recursion_pending();  // Such as lost+found.
+        else if (it->is_regular_file(error))
+            result.files[it->path().lexically_relative(root).string()] = it->file_size(error);
+    const bool has_none = error == std::errc::no_such_file_or_directory && result.files.empty();
+    return !error || has_none ? base::Status() : log_file_error(root, "list", error.value());
+}
+
+base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& result) {
+    const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.valid()) return log_file_error(path, "open");
+    result.data.resize(op.size);
+    std::size_t done = 0;
+    ssize_t got = 1;
+    for (; done < op.size && got > 0; done += static_cast<std::size_t>(std::max<ssize_t>(got, 0)))
+        got = ::pread(file.get(), result.data.data() + done, op.size - done, static_cast<off_t>(op.at + done));
+    const int error = errno;
+    result.data.resize(done);
+    return got < 0 ? log_file_error(path, "read", error) : base::Status();
+}
+
+// Makes `folder` and those above it, up to the root.
+base::Status make_log_folders(const fs::path& folder, int depth) {
+    if (depth > 1)
+        if (auto made = make_log_folders(folder.parent_path(), depth - 1); !made) return made;
+    return ::mkdir(folder.c_str(), 0700) == 0 || errno == EEXIST ? base::Status() : log_file_error(folder, "make");
+}
+
+// A new file survives a power cut only if the folders that lead to it are synced, too.
+base::Status sync_log_folders(fs::path folder) {
+    for (int i = 0; i <= kLogFolderDepth; ++i, folder = folder.parent_path()) {
+        const Fd opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+        if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
+    }
+    return {};
+}
+
+base::Status write_log_file(const fs::path& path, const DiskOp& op) {
+    const bool is_new = op.at == 0;
+    if (auto made = is_new ? make_log_folders(path.parent_path(), kLogFolderDepth) : base::Status(); !made) return made;
+    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
+    if (!file.valid() || ::lseek(file.get(), static_cast<off_t>(op.at), SEEK_SET) < 0)
+        return log_file_error(path, "open");
+    if (const int error = write_fully(file.get(), base::as_text(op.data)); error != 0)
+        return log_file_error(path, "write", error);
+    if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
+    return is_new ? sync_log_folders(path.parent_path()) : base::Status();
+}
+
+base::Status seal_log_file(const fs::path& path, const fs::path& to, std::uint64_t size) {
+    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+    if (!file.valid()) return log_file_error(path, "open");
+    if (size > 0 && ::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
+    if (::rename(path.c_str(), to.c_str()) != 0) return log_file_error(path, "rename");
+    // The file has its new name, and what lies beyond `size` is never read.
+    [[maybe_unused]] const int cut = ::ftruncate(file.get(), static_cast<off_t>(size));
+    return {};
+}
+
+base::Status remove_log_file(const fs::path& path) {
+    if (::unlink(path.c_str()) != 0) return log_file_error(path, "remove");
+    if (::rmdir(path.parent_path().c_str()) == 0) ::rmdir(path.parent_path().parent_path().c_str());
+    return {};
+}
+
+}  // namespace
+
+DiskResult execute(const fs::path& root, const DiskOp& op) {
+    DiskResult result{op.number};
+    base::Status done;
+    switch (op.kind) {
+        case DiskOp::Kind::list: done = list_log_files(root, result); break;
+        case DiskOp::Kind::read: done = read_log_file(root / op.path, op, result); break;
+        case DiskOp::Kind::write: done = write_log_file(root / op.path, op); break;
+        case DiskOp::Kind::seal: done = seal_log_file(root / op.path, root / op.to, op.size); break;
+        case DiskOp::Kind::remove: done = remove_log_file(root / op.path); break;
+    }
+    if (!done) result.error = done.error();
+    return result;
+}
+
+// The new thread inherits the mask.
+DiskWorker::DiskWorker(Runtime& runtime) : runtime_(runtime) {
+    sigset_t all, before;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);
+    try {
+        thread_ = std::thread([this] { work(); });
+    } catch (const std::system_error& error) {
+        runtime.log().write(LogLevel::warn, "delivery.events", "no thread (%s): the loop waits for the disk",
+                            error.what());
+    }
+    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
+DiskWorker::~DiskWorker() {
+    {
+        const std::lock_guard lock(mutex_);
+        is_ending_ = true;
+    }
+    changed_.notify_all();
+    if (thread_.joinable()) thread_.join();
+}
+
+void DiskWorker::submit(fs::path root, DiskOp op, Done done) {
+    if (!thread_.joinable())
+        return runtime_.post([done = std::move(done), result = execute(root, op)] { done(result); });
+    {
+        const std::lock_guard lock(mutex_);
+        jobs_.push_back({std::move(root), std::move(op), std::move(done)});
+    }
+    changed_.notify_all();
+}
+
+void DiskWorker::wait() {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return jobs_.empty(); });
+}
+
+void DiskWorker::work() {
+    std::unique_lock lock(mutex_);
+    for (;;) {
+        changed_.wait(lock, [this] { return is_ending_ || !jobs_.empty(); });
+        if (jobs_.empty()) return;
+        {
+            Job job = std::move(jobs_.front());
+            lock.unlock();
+            runtime_.post([done = std::move(job.done), result = execute(job.root, job.op)]() mutable {
+                done(std::move(result));
+            });
+        }
+        lock.lock();
+        jobs_.pop_front();
+        if (jobs_.empty()) changed_.notify_all();
+    }
+}
+
+}  // namespace grapevine::io

@@ -1,1 +1,0 @@
-grapevine_layer(services_publications DEPENDS services_common)

@@ -1,0 +1,1 @@
+grapevine_layer(services_topics DEPENDS services_common transport)

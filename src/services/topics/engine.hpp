@@ -1,0 +1,127 @@
+#pragma once
+
+// All of a node's event streams, without input or output: its logs, what it serves of them, its keeper and its
+// subscriptions. docs/topics.md says what is promised, and docs/design/0010-topics.md how.
+//
+// Inputs only note what is to be done. The owner calls run() for as long as has_work() holds, at the end of a turn.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "services/topics/holder.hpp"
+#include "services/topics/inbox.hpp"
+#include "services/topics/keeper.hpp"
+#include "services/topics/memory_disk.hpp"
+#include "services/topics/publisher.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr std::size_t kSubscriptionsMax = 256;
+
+// Errors name the setting and the rule.
+base::Status check(const Config& config);
+
+struct SubscriptionStatus {
+    SubscriptionId id;  // 0: the keeper's.
+    wire::Patterns patterns;
+    std::uint64_t lag = 0;  // Events that are known, and were not taken.
+    std::vector<Awaited> awaited;
+};
+
+class Engine {
+public:
+    // The references outlive this. `config` has passed check().
+    Engine(Config config, Port& port, const base::SecretKey& key, base::Rng& rng);
+    Engine(const Engine&) = delete;
+    Engine& operator=(const Engine&) = delete;
+
+    void start();
+    // Takes no more events, and writes what it has. is_busy() holds until that is done.
+    void drain();
+    [[nodiscard]] bool is_busy() const { return !ops_.empty() || has_work(); }
+    // Fails the acknowledgements that are left, and seals the logs.
+    void stop();
+
+    void withdraw(std::uint64_t client) { publisher_.withdraw(client); }
+    // Errors as Publisher::publish().
+    base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
+                                         base::ByteView payload, std::optional<AckRequest> ack);
+    // The cursor names the pattern. An inspector gets a Description of each log in place of events. Errors: invalid
+    // (pattern, a time or cursor from the future), exhausted (kSubscriptionsMax).
+    base::Result<SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role);
+    void unsubscribe(SubscriptionId id);
+    // The three below need a subscription that has not ended.
+    [[nodiscard]] std::optional<Item> next(SubscriptionId id) { return subscribers_.at(id).inbox.next(); }
+    // After all that next() has returned.
+    [[nodiscard]] wire::Cursor cursor(SubscriptionId id) const;
+    [[nodiscard]] SubscriptionStatus status(SubscriptionId id) const;
+    [[nodiscard]] std::vector<SubscriptionStatus> statuses() const;
+
+    // For this node's digest.
+    [[nodiscard]] const wire::Holdings& holdings() const { return holdings_; }
+    // The patterns of all subscriptions, and of the keeper.
+    [[nodiscard]] wire::Patterns wanted() const;
+    void set_holder(const HolderInfo& holder);
+    void remove_holder(const base::EndpointId& id);
+    void set_searching(bool is_searching);
+    void on_wake(const base::EndpointId& holder);
+
+    [[nodiscard]] Links& links() { return links_; }
+    [[nodiscard]] const Config& config() const { return config_; }
+    [[nodiscard]] Holder& holder() { return holder_; }
+    [[nodiscard]] const Store& store() const { return store_; }
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+    void on_disk(DiskResult result);
+
+    [[nodiscard]] bool has_work() const;
+    void run();
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+private:
+    struct Subscriber {
+        Subscriber(const Subscription::Parts& parts, SubscriptionId id, wire::ReaderRole role, wire::Cursor cursor);
+        Inbox inbox;
+        Subscription subscription;
+    };
+
+    std::uint64_t submit(DiskOp op);
+    void on_changed(Log& log, Store::Change change);
+    void run_memory_ops();
+    void on_loaded();
+    void update_holdings();
+    void introduce_holders(Subscription& subscription);
+    [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_}; }
+    // Calls `visit` with each Subscription, the keeper's too.
+    static void each(auto& engine, auto visit) {
+        if (engine.keeping_) visit(*engine.keeping_);
+        for (auto& [id, subscriber] : engine.subscribers_)
+            visit(subscriber.subscription);
+    }
+
+    Config config_;
+    Port& port_;
+    base::Rng& rng_;
+    base::EndpointId self_;
+    Counters counters_;
+    MemoryDisk memory_;
+    std::vector<DiskOp> memory_ops_;
+    std::set<std::uint64_t> ops_;  // Under way, without the reads.
+    std::uint64_t last_op_ = 0, last_subscription_ = 0;
+    Links links_;
+    Store store_;
+    Publisher publisher_;
+    Holder holder_;
+    Keeper keeper_;
+    wire::Holdings holdings_;
+    std::map<base::EndpointId, HolderInfo> holders_;  // As many as the directories have.
+    std::optional<base::TimePoint> searching_since_;
+    bool is_loaded_ = false, is_draining_ = false;
+    std::optional<Subscription> keeping_;
+    std::map<SubscriptionId, Subscriber> subscribers_;
+};
+
+}  // namespace grapevine::services::topics

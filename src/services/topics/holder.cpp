@@ -1,0 +1,246 @@
+#include "services/topics/holder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace grapevine::services::topics {
+
+Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit,
+               std::function<void(const base::EndpointId&)> woken)
+    : config_(parts.config),
+      port_(parts.port),
+      links_(parts.links),
+      store_(parts.store),
+      publisher_(parts.publisher),
+      counters_(parts.counters),
+      self_(self),
+      submit_(std::move(submit)),
+      woken_(std::move(woken)),
+      sleepers_(parts.port, parts.links, parts.counters) {}
+
+void Holder::wait_until(std::optional<base::TimePoint>& timer, base::Duration wait) {
+    if (!timer) timer = port_.now() + wait;
+    deadline_ = base::earliest(deadline_, timer);
+}
+
+bool Holder::on_incoming(LinkId link, const base::EndpointId& peer) {
+    const auto of_peer = std::ranges::count(readers_, peer, [](const auto& entry) { return entry.second.peer; });
+    if (readers_.size() >= kReadersMax || (peer != self_ && std::cmp_greater_equal(of_peer, kReadersOfPeerMax))) {
+        ++counters_.readers_refused;
+        return false;
+    }
+    wait_until(readers_.emplace(link, Reader{peer}).first->second.close_at, kLinkTalkMax);
+    return true;
+}
+
+void Holder::on_closed(LinkId link, const LinkEnd& /*end*/) {
+    reads_ -= readers_.at(link).reads.size();
+    readers_.erase(link);
+    held_back_.erase(link);
+}
+
+bool Holder::is_for(const Reader& reader, const wire::LogId& log) const {
+    if (!reader.open || (log.publisher != self_ && config_.keep.empty())) return false;
+    return std::ranges::any_of(reader.open->patterns, [&](std::string_view pattern) {
+        return wire::covers(wire::tenant_of(pattern), log.tenant);
+    });
+}
+
+void Holder::on_changed(const wire::LogId& log, Urgency urgency) {
+    sleepers_.on_changed(log.tenant);
+    for (auto& [link, reader] : readers_) {
+        if (!is_for(reader, log)) continue;
+        const auto read = reader.read_of.find(log);
+        if (read != reader.read_of.end()) enqueue(reader, read->second);
+        if (urgency == Urgency::now || !reader.listed.contains(log)) {
+            reader.to_list.insert(log);
+        } else if (read == reader.read_of.end()) {
+            reader.changed.insert(log);
+            wait_until(reader.list_at, kListEvery);
+            continue;
+        }
+        active_.insert(link);
+    }
+}
+
+void Holder::on_peer_changed(const base::EndpointId& peer) {
+    sleepers_.on_reachable(peer);
+    for (auto& [link, reader] : readers_)
+        if (reader.peer == peer && reader.open)
+            if (const auto may = check_rights(reader); !may) refuse(link, reader, may.error());
+}
+
+void Holder::run() {
+    if (!store_.loaded()) return;
+    if (has_buffer()) active_.merge(std::exchange(held_back_, {}));
+    for (const LinkId link : std::exchange(active_, {}))
+        if (const auto reader = readers_.find(link); reader != readers_.end()) serve(link, reader->second);
+}
+
+void Holder::serve(LinkId link, Reader& reader) {
+    for (;;) {
+        auto frame = links_.next(link);
+        if (frame && !*frame) break;
+        if (!frame) {
+            ++counters_.readers_refused;
+            links_.close(link);
+            return on_closed(link, {});
+        }
+        if (const auto done = on_frame(link, reader, **frame); !done) refuse(link, reader, done.error());
+    }
+    while (reader.open && links_.has_room(link)) {
+        if (!reader.to_list.empty()) {
+            const auto id = reader.to_list.extract(reader.to_list.begin());
+            const Log* log = store_.find(id.value());
+            list(link, reader, log != nullptr ? *log : Log{id.value()});
+        } else if (reader.survey) {
+            const bool keeps_all = std::ranges::all_of(
+                reader.open->patterns, [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); });
+            links_.send(link, wire::ListEnd{*std::exchange(reader.survey, std::nullopt), keeps_all});
+        } else if (!reader.queues.empty() && !reader.fetch && !reader.retry_at) {
+            if (!has_buffer()) {
+                held_back_.insert(link);
+                return wait_until(close_stuck_at_, kStuckAfter);
+            }
+            send_next(link, reader);
+        } else {
+            break;
+        }
+    }
+}
+
+// After its last frame a link is only waiting to be closed, and what still comes is dropped.
+base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame) {
+    if (!reader.open) {
+        if (reader.survey) return {};
+        if (auto* open = std::get_if<wire::OpenLogs>(&frame)) return on_open(reader, std::move(*open));
+        if (!std::holds_alternative<wire::Wake>(frame)) return base::invalid("the stream has no beginning");
+        woken_(reader.peer);
+        finish(link, reader, wire::Woken{});
+    } else if (const auto* read = std::get_if<wire::ReadLog>(&frame)) {
+        return on_read(reader, *read);
+    } else if (const auto* stop = std::get_if<wire::StopRead>(&frame)) {
+        end_read(reader, stop->read);
+    } else if (const auto* survey = std::get_if<wire::Survey>(&frame)) {
+        reader.survey = survey->survey;
+        reader.to_list.merge(std::exchange(reader.changed, {}));
+    } else if (const auto* kept = std::get_if<wire::LogKept>(&frame)) {
+        if (reader.open->role == wire::ReaderRole::keeper)
+            publisher_.on_kept(reader.peer, reader.open->patterns, *kept);
+    } else if (std::holds_alternative<wire::Park>(frame)) {
+        on_park(link, reader);
+    } else {
+        return base::invalid("a frame that only holders send");
+    }
+    return {};
+}
+
+base::Status Holder::check_rights(const Reader& reader) {
+    for (const std::string& pattern : reader.open->patterns) {
+        const auto has = [&](wire::TopicRight right) { return port_.may(reader.peer, right, pattern); };
+        if (auto may = may_read(reader.open->role, has); !may) return may;
+    }
+    return {};
+}
+
+base::Status Holder::on_open(Reader& reader, wire::OpenLogs open) {
+    reader.survey = open.survey;
+    reader.open = std::move(open);
+    if (auto may = check_rights(reader); !may) return may;
+    reader.close_at.reset();
+    for (const auto& [id, log] : store_.logs())
+        if (is_for(reader, id)) reader.to_list.insert(id);
+    return {};
+}
+
+void Holder::on_park(LinkId link, Reader& reader) {
+    bool is_idle = reader.changed.empty() && reader.to_list.empty() && reader.queues.empty() && !reader.fetch;
+    for (auto& [number, read] : reader.reads)
+        send_skipped(link, number, read);
+    finish(link, reader, wire::Parked{is_idle && sleepers_.add(reader.peer, reader.open->patterns)});
+}
+
+void Holder::finish(LinkId link, Reader& reader, const wire::LogFrame& last) {
+    links_.send(link, last);
+    reads_ -= reader.reads.size();
+    reader = {.peer = reader.peer, .survey = 0};
+    wait_until(reader.close_at, kLinkTalkMax);
+}
+
+void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
+    ++counters_.readers_refused;
+    finish(link, reader, wire::LogsRefused{error.message});
+}
+
+void Holder::list(LinkId link, Reader& reader, const Log& log) {
+    reader.listed.insert(log.id);
+    reader.changed.erase(log.id);
+    const auto is_kept = [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); };
+    const wire::Patterns wanted = wire::within_tenant(reader.open->patterns, log.id.tenant);
+    const bool is_partial = log.id.publisher != self_ && !std::ranges::all_of(wanted, is_kept);
+    const auto overlaps_kept = [&](std::string_view pattern) {
+        return std::ranges::any_of(config_.keep, [&](std::string_view kept) { return wire::overlaps(kept, pattern); });
+    };
+    if (is_partial && std::ranges::none_of(wanted, overlaps_kept)) return;
+    links_.send(link, wire::LogListed{log.id, log.spans(), log.end(), log.copy, is_partial});
+    if (reader.open->role == wire::ReaderRole::inspector) describe(link, reader, log);
+}
+
+// An inspector learns only of readers whose patterns it could use itself.
+void Holder::describe(LinkId link, const Reader& inspector, const Log& log) {
+    wire::LogDescribed page{log.id, log.bytes, {}, {}};
+    const auto turn_page = [&] {
+        if (std::max(page.topics.size(), page.readers.size()) == wire::kDescribedMax)
+            links_.send(link, std::exchange(page, {log.id, log.bytes, {}, {}}));
+    };
+    const wire::Patterns& visible = inspector.open->patterns;
+    for (const auto& [topic, count] : log.topics) {
+        if (!wire::covers(visible, topic)) continue;
+        turn_page();
+        page.topics.push_back({topic, count.events, count.bytes, events_per_minute(count, port_.now())});
+    }
+    for (const auto& [id, reader] : readers_) {
+        const auto read = reader.read_of.find(log.id);
+        const auto is_visible = [&](std::string_view pattern) {
+            return std::ranges::any_of(visible, [&](std::string_view own) { return wire::overlaps(own, pattern); });
+        };
+        if (read == reader.read_of.end() || std::ranges::none_of(reader.open->patterns, is_visible)) continue;
+        turn_page();
+        const std::uint64_t end = log.end().offset;
+        page.readers.push_back(
+            {reader.peer, reader.open->role, end - std::min(end, reader.reads.at(read->second).at.offset)});
+    }
+    links_.send(link, page);
+}
+
+void Holder::on_deadline() {
+    sleepers_.on_deadline();
+    const base::TimePoint now = port_.now();
+    if (!deadline_ || *deadline_ > now) return;
+    deadline_.reset();
+    const auto has_passed = [&](std::optional<base::TimePoint>& timer) {
+        if (timer && *timer <= now) return std::exchange(timer, std::nullopt).has_value();
+        deadline_ = base::earliest(deadline_, timer);
+        return false;
+    };
+    if (has_passed(close_stuck_at_) && !held_back_.empty()) {
+        links_.close_stuck();
+        wait_until(close_stuck_at_, kStuckAfter);
+    }
+    for (auto next = readers_.begin(); next != readers_.end();) {
+        const LinkId link = next->first;
+        Reader& reader = (next++)->second;
+        if (has_passed(reader.retry_at)) active_.insert(link);
+        if (has_passed(reader.list_at)) {
+            reader.to_list.merge(std::exchange(reader.changed, {}));
+            for (auto& [number, read] : reader.reads)
+                if (links_.has_room(link)) send_skipped(link, number, read);
+            active_.insert(link);
+        }
+        if (!has_passed(reader.close_at)) continue;
+        links_.close(link);
+        on_closed(link, {});
+    }
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,159 @@
+#pragma once
+
+// Serves this node's logs to readers (wire/event_frames.hpp). holder.cpp handles links and listings, and
+// holder_reads.cpp sends the batches.
+//
+// Rules
+//  1. A reader needs the right to all of its patterns, and learns only of logs and topics that match them.
+//  2. A new log, or epoch, is listed at once. The growth of one that the reader does not read here is listed every
+//     kListEvery.
+//  3. Batches are sent only while the link has room, so a slow reader costs its place in the log and one buffer. The
+//     tenants of one link take turns, each with up to kReadBytes.
+//  4. A damaged record is skipped and reported. The reader sees the hole, and asks other holders.
+//  5. A reader that has parked is woken when one of its tenants changes (sleepers.hpp).
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "services/topics/links.hpp"
+#include "services/topics/publisher.hpp"
+#include "services/topics/sleepers.hpp"
+#include "services/topics/store.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr std::size_t kReadersMax = 2048;  // Links. Beyond either limit a new one is refused.
+inline constexpr std::size_t kReadersOfPeerMax = 256;
+inline constexpr std::size_t kReadsMax = 4 * kLogsMax;  // Of all links; beyond it the link that asks is refused.
+inline constexpr std::size_t kReadBytes = 256U << 10U;
+inline constexpr base::Duration kListEvery = std::chrono::seconds(5);
+inline constexpr base::Duration kLinkTalkMax = std::chrono::seconds(10);  // For a first frame, and to close.
+
+// Whether the grants that `has` tells of allow a role. Who may keep topics may also list them.
+base::Status may_read(wire::ReaderRole role, const auto& has) {
+    if (role == wire::ReaderRole::inspector && has(wire::TopicRight::keep)) return {};
+    return has(role == wire::ReaderRole::keeper ? wire::TopicRight::keep : wire::TopicRight::subscribe);
+}
+
+class Holder final : public Acceptor {
+public:
+    struct Parts {  // All outlive the holder.
+        const Config& config;
+        Port& port;
+        Links& links;
+        Store& store;
+        Publisher& publisher;
+        Counters& counters;
+    };
+    // `woken` is told of a Wake from a holder.
+    Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit,
+           std::function<void(const base::EndpointId&)> woken);
+
+    enum class Urgency : std::uint8_t { lazy, now };
+    void on_changed(const wire::LogId& log, Urgency urgency);
+    // Its ticket may be another one, and it may be reachable again.
+    void on_peer_changed(const base::EndpointId& peer);
+    void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
+    void on_disk(DiskResult& result);
+
+    [[nodiscard]] bool has_work() const {
+        return store_.loaded() && (!active_.empty() || (!held_back_.empty() && has_buffer()));
+    }
+    void run();
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const {
+        return base::earliest(deadline_, sleepers_.next_deadline());
+    }
+    [[nodiscard]] std::size_t readers() const { return readers_.size(); }
+
+private:
+    struct Read {
+        wire::LogId log;
+        wire::Position at{};
+        wire::Position sent{};                   // The end of the last batch. It is behind `at` after damage.
+        std::optional<wire::ReadStart> seeks{};  // With a Unix time.
+        wire::Position segment{};                // Where `at` is in the files, if this is its segment.
+        std::uint64_t file_at = 0;
+        std::size_t bytes_needed = 0;  // For the record there.
+        std::optional<wire::Span> skipped{};
+        bool is_queued = false;
+        bool owes_end = true;
+        bool is_after_damage = false;  // What looks like a record may be part of a payload.
+    };
+    struct Fetch {
+        std::uint64_t op = 0, read = 0;
+        std::string path;
+        std::uint64_t size = 0;
+    };
+    struct Reader {
+        base::EndpointId peer;
+        std::optional<wire::OpenLogs> open{};
+        std::optional<base::TimePoint> close_at{}, list_at{}, retry_at{};
+        std::set<wire::LogId> listed{}, changed{};
+        std::set<wire::LogId> to_list{};
+        std::optional<std::uint64_t> survey{};  // To be answered when all is listed.
+        std::map<std::uint64_t, Read> reads{};
+        std::map<wire::LogId, std::uint64_t> read_of{};
+        std::map<std::string, std::deque<std::uint64_t>> queues{};  // Of reads, by tenant.
+        std::string last_tenant{};
+        std::optional<Fetch> fetch{};
+    };
+
+    [[nodiscard]] bool on_incoming(LinkId link, const base::EndpointId& peer) override;
+    void on_ready(LinkId link) override { active_.insert(link); }
+    void on_closed(LinkId link, const LinkEnd& end) override;
+
+    [[nodiscard]] bool has_buffer() const { return links_.buffered() + fetched_bytes_ < kLinksBufferedMax; }
+    void serve(LinkId link, Reader& reader);
+    base::Status on_frame(LinkId link, Reader& reader, wire::LogFrame& frame);
+    base::Status on_open(Reader& reader, wire::OpenLogs open);
+    base::Status check_rights(const Reader& reader);
+    void on_park(LinkId link, Reader& reader);
+    void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
+    void refuse(LinkId link, Reader& reader, const base::Error& error);
+    [[nodiscard]] bool is_for(const Reader& reader, const wire::LogId& log) const;
+    void list(LinkId link, Reader& reader, const Log& log);
+    void describe(LinkId link, const Reader& inspector, const Log& log);
+    void wait_until(std::optional<base::TimePoint>& timer, base::Duration wait);
+
+    // holder_reads.cpp
+    base::Status on_read(Reader& reader, const wire::ReadLog& asked);
+    void end_read(Reader& reader, std::uint64_t number);
+    static void enqueue(Reader& reader, std::uint64_t number);
+    void send_next(LinkId link, Reader& reader);
+    void fetch(LinkId link, Reader& reader, std::uint64_t number, const Segment& segment);
+    void on_fetched(LinkId link, Reader& reader, const Fetch& fetched, const DiskResult& result);
+    bool send_records(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data, std::uint64_t file_left);
+    // False: the read has ended.
+    bool send_batch(LinkId link, Reader& reader, std::uint64_t number, const wire::Batch& batch,
+                    std::uint64_t stored_ms);
+    void send_skipped(LinkId link, std::uint64_t number, Read& read);
+    void send_end(LinkId link, Reader& reader, std::uint64_t number, wire::Position end);
+    void on_damage(Read& read, const std::string& what);
+
+    const Config& config_;
+    Port& port_;
+    Links& links_;
+    Store& store_;
+    Publisher& publisher_;
+    Counters& counters_;
+    base::EndpointId self_;
+    SubmitOp submit_;
+    std::function<void(const base::EndpointId&)> woken_;
+    Sleepers sleepers_;
+    std::map<LinkId, Reader> readers_;
+    std::set<LinkId> active_;
+    std::map<std::uint64_t, std::pair<LinkId, std::uint64_t>> fetches_;  // With their sizes.
+    std::uint64_t fetched_bytes_ = 0;
+    std::set<LinkId> held_back_;  // By kLinksBufferedMax.
+    std::optional<base::TimePoint> close_stuck_at_;
+    std::size_t reads_ = 0;
+    std::optional<base::TimePoint> deadline_;
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,57 @@
+#include "services/topics/keeper.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace grapevine::services::topics {
+
+wire::Cursor Keeper::cursor(const base::EndpointId& self) const {
+    wire::Cursor cursor;
+    for (const auto& [id, log] : store_.logs())
+        if (id.publisher != self) cursor.logs[id].add({{}, log.end()});
+    return cursor;
+}
+
+// A failed write is reported by the store. A keeper that has only fallen behind for a moment stays `current`.
+bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
+    const auto log = store_.find_or_add(id);
+    const base::Status room = log ? store_.has_room(**log, 1) : base::Status(tl::unexpected(log.error()));
+    const std::string subject = "tenant " + id.tenant;
+    if (room && stopped_.erase(id.tenant) > 0) port_.report(LogTrouble{subject, ""});
+    if (!room && stopped_.size() < 2 * kTenantsMax && stopped_.insert(id.tenant).second)
+        port_.report(LogTrouble{subject, room.error().message + "; this keeper copies no more of it"});
+    if (!log) return false;
+    wire::CopyState& copy = (*log)->copy;
+    const wire::CopyState now = !room || state == wire::CopyState::idle ? wire::CopyState::idle : std::max(state, copy);
+    if (std::exchange(copy, now) != now) holder_.on_changed(id, Holder::Urgency::now);
+    store_.forget_if_empty(id);
+    return room.has_value();
+}
+
+bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& /*before*/) {
+    const auto log = store_.find_or_add(batch.log);
+    if (!log || batch.first < (*log)->end()) return false;
+    counters_.kept += batch.count;
+    store_.append(**log, batch, std::move(bytes));
+    return true;
+}
+
+void Keeper::take(const Gap& gap, const wire::LogCursor& /*before*/) {
+    port_.report(Warning{"log " + text_of(gap.log) + ": offsets " + std::to_string(gap.span.from.offset) + " to " +
+                         std::to_string(gap.span.to.offset) + " cannot be kept: " + std::string(name(gap.reason))});
+}
+
+void Keeper::take(const Complaint& complaint) {
+    port_.report(Warning{"holder " + complaint.holder.short_hex() + ": " + complaint.text});
+}
+
+std::optional<wire::Span> Keeper::kept(const wire::LogId& id) {
+    const Log* log = store_.find(id);
+    if (log == nullptr) return std::nullopt;
+    std::vector<wire::Span> spans = log->spans();
+    std::erase_if(spans, [&](const wire::Span& span) { return span.from >= log->written_end; });
+    if (spans.empty() || spans.back().from.epoch != spans.back().to.epoch) return std::nullopt;
+    return wire::Span{spans.back().from, std::min(spans.back().to, log->written_end)};
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,67 @@
+#pragma once
+
+// What the engine of event streams (engine.hpp) needs from the node around it. The service implements it with QUIC
+// streams, and the tests with a network of their own. No function calls back into the engine.
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "base/ids.hpp"
+#include "services/topics/topic_types.hpp"
+#include "wire/admission.hpp"
+#include "wire/event_batch.hpp"
+
+namespace grapevine::services::topics {
+
+// One stream to a peer. Never used twice.
+struct LinkId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const LinkId&, const LinkId&) = default;
+};
+
+struct LinkEnd {
+    std::string why;
+    bool is_irrelevant = false;  // The peer was not dialled, because it may hold none of the topics.
+};
+
+// A node whose digest says that it has logs.
+struct HolderInfo {
+    base::EndpointId id;
+    wire::Holdings holdings;
+    std::uint64_t version = 0;  // Changes when it restarts, or shows another admission ticket.
+    bool is_remote = false;     // In another mesh.
+    friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
+};
+
+class Port {
+public:
+    [[nodiscard]] virtual base::TimePoint now() const = 0;
+    [[nodiscard]] virtual std::uint64_t unix_ms() const = 0;
+
+    // Engine::on_opened() or on_closed() follows. `wanted` are the patterns that the peer will be told, if any.
+    virtual void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) = 0;
+    // Returns how much it took. If that is less than all, Engine::on_writable() follows.
+    virtual std::size_t write(LinkId link, base::ByteView data) = 0;
+    // Lets the peer send so much more.
+    virtual void consume(LinkId link, std::size_t bytes) = 0;
+    // Aborts both directions. Nothing more is heard of the link.
+    virtual void close(LinkId link) = 0;
+
+    virtual void report(Report report) = 0;
+
+    [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
+    // Whether a peer with a session, or this node, has the right to all topics of the pattern. The error is for it.
+    [[nodiscard]] virtual base::Status may(const base::EndpointId& peer, wire::TopicRight right,
+                                           std::string_view pattern) = 0;
+    // Whether the publisher had the right to the topics of a batch that `holder` has sent.
+    [[nodiscard]] virtual bool was_granted(const base::EndpointId& holder, const wire::Batch& batch) = 0;
+    [[nodiscard]] virtual base::ByteView own_ticket() const = 0;
+
+protected:
+    ~Port() = default;
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,304 @@
+#include "services/topics/sources.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace grapevine::services::topics {
+
+std::optional<wire::Position> Holding::next(wire::Position from) const {
+    from = std::max(from, lacks_until);
+    const auto span = std::ranges::find_if(spans, [&](const wire::Span& one) { return one.to > from; });
+    return span == spans.end() ? std::nullopt : std::optional(std::max(span->from, from));
+}
+
+Sources::Sources(Port& port, Links& links, LinkOwner& owner, Listener& listener, const base::EndpointId& self,
+                 wire::OpenLogs open)
+    : port_(port),
+      links_(links),
+      owner_(owner),
+      listener_(listener),
+      self_(self),
+      open_(std::move(open)),
+      began_(port.now()),
+      audits_at_(port.now()) {}
+
+void Sources::close_all() {
+    for (const auto& [link, id] : by_link_)
+        links_.close(link);
+}
+
+Source* Sources::find(const base::EndpointId& id) {
+    const auto it = sources_.find(id);
+    return it == sources_.end() ? nullptr : &it->second;
+}
+
+Source* Sources::find(LinkId link) {
+    const auto it = by_link_.find(link);
+    return it == by_link_.end() ? nullptr : find(it->second);
+}
+
+std::vector<Source*> Sources::of(const base::EndpointId& publisher) {
+    std::vector<Source*> found;
+    if (Source* source = find(publisher)) found.push_back(source);
+    for (const base::EndpointId& keeper : keepers_)
+        if (keeper != publisher) found.push_back(find(keeper));
+    return found;
+}
+
+void Sources::set(const HolderInfo& holder) {
+    HolderInfo info = holder;
+    if (!info.holdings.keeps.may_match(open_.patterns)) info.holdings.keeps = {};
+    const bool is_relevant = !info.holdings.keeps.empty() || info.holdings.publishes.may_match(open_.patterns);
+    if (!is_relevant || (open_.role == wire::ReaderRole::keeper && info.id == self_)) return remove(info.id);
+    if (!sources_.contains(info.id) && sources_.size() >= kSourcesMax) return;
+    const auto [entry, is_added] = sources_.try_emplace(info.id, Source{info});
+    Source& source = entry->second;
+    const bool is_new = is_added || source.is_gone || source.info.version != info.version;
+    if (!is_new && source.info == info) return;
+    source.info = info;
+    if (source.keeps()) keepers_.insert(info.id);
+    if (is_new) {
+        lose(source);
+        source.is_gone = source.is_given_up = false;
+        source.answer_by.reset();
+        source.retry_at = {};
+        source.backoff = kRetryMin;
+    }
+    if (source.state == Source::State::closed) make_due(source);
+    listener_.on_changed(source);
+}
+
+void Sources::remove(const base::EndpointId& id) {
+    Source* source = find(id);
+    if (source == nullptr || source->is_gone) return;
+    lose(*source);
+    source->is_gone = true;
+    source->error = "it is not in the directory";
+    if (source->logs.empty()) source->forget_at = port_.now();
+    listener_.on_changed(*source);
+}
+
+void Sources::on_wake(const base::EndpointId& id) {
+    if (Source* source = find(id)) make_due(*source);
+}
+
+void Sources::make_due(Source& source) {
+    if (!std::exchange(source.is_due, true)) source.due_since = port_.now();
+    is_dirty_ = true;
+}
+
+void Sources::need(Source& source) {
+    if (source.is_gone || (source.is_due && source.is_needed)) return;
+    source.is_needed = true;
+    make_due(source);
+}
+
+void Sources::ask(Source& source, std::uint64_t survey, Thorough thorough) {
+    source.asked = survey;
+    if (thorough == Thorough::yes && std::exchange(source.is_given_up, false)) source.retry_at = {};
+    if (source.state == Source::State::closed || source.state == Source::State::parking) need(source);
+    is_dirty_ = true;
+}
+
+void Sources::unlink(Source& source) {
+    is_dirty_ = true;
+    if (std::exchange(source.state, Source::State::closed) == Source::State::closed) return;
+    links_.close(source.link);
+    by_link_.erase(source.link);
+    listener_.on_unlinked(source);
+}
+
+void Sources::lose(Source& source) {
+    unlink(source);
+    source.is_listed = false;
+    source.answered = 0;
+    if (!source.forget_at) source.forget_at = port_.now() + kReturnPatience;
+}
+
+void Sources::expect_answer(Source& source) {
+    if (!source.answer_by && !source.is_given_up) source.answer_by = port_.now() + kAnswerPatience;
+}
+
+void Sources::fail(Source& source, const std::string& why, std::optional<base::Duration> wait) {
+    lose(source);
+    source.error = why;
+    source.retry_at = port_.now() + wait.value_or(source.backoff);
+    source.backoff = std::min(2 * source.backoff, kRetryMax);
+    source.is_given_up = source.is_given_up || wait.has_value();
+    if (wait) source.logs.clear();
+    expect_answer(source);
+    make_due(source);
+    listener_.on_changed(source);
+}
+
+void Sources::on_closed(Source& source, const LinkEnd& end) {
+    if (!end.is_irrelevant) return fail(source, end.why);
+    unlink(source);
+    source.logs.clear();
+    on_list_end(source, {survey_});
+}
+
+void Sources::on_heard(Source& source) {
+    source.heard_at = port_.now();
+    if (source.answer_by && source.state != Source::State::closed) source.answer_by = port_.now() + kAnswerPatience;
+}
+
+void Sources::on_list_end(Source& source, const wire::ListEnd& end) {
+    if (source.state == Source::State::listing) source.state = Source::State::open;
+    source.answered = std::min(end.survey, survey_);
+    source.keeps_all = end.keeps_all && source.keeps();
+    source.is_listed = true;
+    source.is_given_up = false;
+    source.forget_at.reset();
+    source.error.clear();
+    if (source.answered >= std::max(source.asked, source.sent)) source.answer_by.reset();
+    is_dirty_ = true;
+    listener_.on_changed(source);
+}
+
+void Sources::on_parked(Source& source, const wire::Parked& parked) {
+    unlink(source);
+    source.backoff = kRetryMin;
+    source.answer_by.reset();
+    if (!parked.will_wake && open_.role != wire::ReaderRole::inspector) make_due(source);
+    listener_.on_changed(source);
+}
+
+void Sources::excuse_all() {
+    for (const auto& [link, id] : by_link_)
+        on_heard(sources_.at(id));
+}
+
+bool Sources::is_vouched(const Source& publisher) const {
+    if (open_.role != wire::ReaderRole::subscriber || publisher.keeps() || publisher.info.id == self_) return false;
+    return std::ranges::any_of(keepers_, [&](const base::EndpointId& id) {
+        const Source& keeper = sources_.at(id);
+        bool follows = false;
+        for (auto log = keeper.logs.lower_bound({publisher.info.id, {}});
+             log != keeper.logs.end() && log->first.publisher == publisher.info.id; ++log) {
+            const Holding& holding = log->second;
+            if (holding.state == wire::CopyState::idle || holding.is_partial || holding.avoided_until > port_.now())
+                return false;
+            follows = true;
+        }
+        return follows && keeper.keeps_all && keeper.is_listed;
+    });
+}
+
+bool Sources::is_awaited(const Source& source) const {
+    return !source.has_answered(1) && (source.answer_by || source.is_needed || !is_vouched(source));
+}
+
+bool Sources::has_come(base::TimePoint time) {
+    if (time <= port_.now()) return true;
+    deadline_ = base::earliest(deadline_, time);
+    return false;
+}
+
+bool Sources::check_timers(Source& source) {
+    if (source.answer_by && has_come(*source.answer_by)) {
+        source.answer_by.reset();
+        source.is_given_up = true;
+        fail(source, source.error.empty() ? "it does not answer" : source.error);
+    }
+    if (!source.forget_at || !has_come(*source.forget_at)) return true;
+    source.forget_at.reset();
+    source.logs.clear();
+    if (source.state != Source::State::closed) fail(source, source.error);
+    listener_.on_changed(source);
+    return !source.is_gone;
+}
+
+bool Sources::may_dial(Source& source, bool are_keepers_awaited) {
+    if (source.state != Source::State::closed || !source.is_due || source.is_gone || !has_come(source.retry_at))
+        return false;
+    source.is_audit = false;
+    if (source.is_needed || source.keeps() || source.info.id == self_) return true;
+    if (are_keepers_awaited) return false;
+    source.is_audit = is_vouched(source);
+    return !source.is_audit || has_come(source.audit_at);
+}
+
+void Sources::dial(Source& source) {
+    if (source.is_audit) {
+        if (!has_come(audits_at_ - (kAuditBurst - 1) * kAuditEvery)) return;
+        audits_at_ = std::max(audits_at_, port_.now()) + kAuditEvery;
+        source.audit_at = port_.now() + kAuditEvery;
+    }
+    source.link = links_.dial(source.info.id, open_.patterns, owner_);
+    by_link_[source.link] = source.info.id;
+    source.state = Source::State::listing;
+    source.is_due = source.is_needed = false;
+    source.opened_at = source.heard_at = port_.now();
+    source.sent = open_.survey = survey_;
+    links_.send(source.link, open_);
+    if (!source.answer_by) source.answer_by = port_.now() + kAnswerPatience;
+    (void)has_come(*source.answer_by);
+}
+
+void Sources::tend(Source& source, std::size_t& waiting) {
+    if (source.state == Source::State::parking && waiting > 0) --waiting;
+    if (source.state != Source::State::open) return;
+    if (port_.now() - source.opened_at >= kTurn) source.backoff = kRetryMin;
+    if (source.asked > source.sent) {
+        links_.send(source.link, wire::Survey{source.sent = survey_});
+    } else if (source.answer_by || source.info.id == self_) {
+        return;
+    } else {
+        const bool can_sleep = !source.info.is_remote;
+        const bool is_unused = source.reads == 0 && (open_.role == wire::ReaderRole::inspector || is_vouched(source));
+        const bool makes_room =
+            waiting > 0 && !source.keeps() &&
+            (has_come(source.opened_at + kTurn) || (can_sleep && has_come(source.heard_at + kRetryMin)));
+        if (!makes_room && !(is_unused && has_come(source.heard_at + kRetryMin)) &&
+            !(can_sleep && has_come(source.heard_at + kParkAfter)))
+            return;
+        if (waiting > 0) --waiting;
+        links_.send(source.link, wire::Park{});
+        source.state = Source::State::parking;
+    }
+    expect_answer(source);
+    (void)has_come(*source.answer_by);
+}
+
+void Sources::run() {
+    deadline_.reset();
+    for (auto next = sources_.begin(); next != sources_.end();) {
+        const auto entry = next++;
+        if (check_timers(entry->second)) continue;
+        keepers_.erase(entry->first);
+        sources_.erase(entry);
+    }
+    is_dirty_ = false;
+    const bool are_keepers_awaited =
+        open_.role == wire::ReaderRole::subscriber &&
+        std::ranges::any_of(keepers_, [&](const auto& id) { return !sources_.at(id).has_answered(1); }) &&
+        !has_come(began_ + kKeepersFirst);
+    std::vector<Source*> due;
+    for (auto& [id, source] : sources_)
+        if (may_dial(source, are_keepers_awaited)) due.push_back(&source);
+    std::ranges::stable_sort(due, {}, [&](const Source* source) {
+        return std::tuple(!source->keeps() && source->info.id != self_, source->is_audit, source->due_since);
+    });
+    std::size_t waiting = 0;
+    auto keepers =
+        std::ranges::count_if(by_link_, [&](const auto& entry) { return sources_.at(entry.second).keeps(); });
+    for (Source* source : due) {
+        if (source->keeps() && source->info.id != self_ && std::cmp_greater_equal(keepers++, kLinksMax / 2)) continue;
+        if (by_link_.size() < kLinksMax || source->info.id == self_)
+            dial(*source);
+        else if (!source->is_audit)
+            ++waiting;
+    }
+    for (const auto& [link, id] : by_link_)
+        tend(sources_.at(id), waiting);
+}
+
+void Sources::on_deadline() {
+    if (!deadline_ || *deadline_ > port_.now()) return;
+    deadline_.reset();
+    is_dirty_ = true;
+}
+
+}  // namespace grapevine::services::topics

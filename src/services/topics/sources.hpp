@@ -1,0 +1,169 @@
+#pragma once
+
+// The holders that one subscription knows (its *sources*), its links to them, and what they have listed.
+//
+// Rules
+//  1. At most kLinksMax are linked at a time. Keepers are dialled first, and get at most half. If others wait, a link
+//     is parked as soon as it has been open for kTurn, or is quiet and can sleep.
+//  2. A link on which nothing has come for kParkAfter is parked, if its holder can wake this node (sleepers.hpp).
+//  3. A subscriber does not need the publishers that a keeper follows. It only *audits* them, to notice a keeper that
+//     withholds the newest events: kAuditBurst at first, then one every kAuditEvery, and only if their logs have
+//     changed.
+//  4. A source that has not answered for kAnswerPatience is not waited for. It is dialled again with backoff.
+//  5. What a source has listed is remembered for kReturnPatience after it was lost, so that a holder that restarts
+//     causes no gap.
+//
+// A *survey* asks sources to bring their listings up to date. Surveys are numbered, and one answers all before it.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/topics/links.hpp"
+#include "services/topics/sleepers.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr std::size_t kSourcesMax = 16384;
+inline constexpr std::size_t kLinksMax = 96;  // Of one subscription; a node dials at most 256 peers.
+inline constexpr int kAuditBurst = 8;
+inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
+inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
+inline constexpr base::Duration kTurn = std::chrono::seconds(5);
+inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);  // Until publishers are dialled in any case.
+inline constexpr base::Duration kAnswerPatience = std::chrono::seconds(10);  // As long as a handshake may take.
+inline constexpr base::Duration kReturnPatience = std::chrono::minutes(5);   // Enough for a reboot.
+
+// One log, as one source has listed it.
+struct Holding {
+    std::vector<wire::Span> spans{};
+    wire::Position end{};
+    wire::CopyState state = wire::CopyState::idle;
+    bool is_partial = false;
+    wire::Position lacks_until{};     // It has shown that it has nothing usable before this, whatever it lists.
+    base::TimePoint avoided_until{};  // It did not send what others had.
+
+    // The first position from `from` on at which it has an event.
+    [[nodiscard]] std::optional<wire::Position> next(wire::Position from) const;
+};
+
+struct Source {
+    enum class State : std::uint8_t { closed, listing, open, parking };
+
+    HolderInfo info;
+    State state = State::closed;
+    LinkId link{};
+    bool is_listed = false;  // Its listing is whole, and it will tell of changes.
+    bool is_gone = false;    // From the directory.
+    bool keeps_all = false;
+    std::map<wire::LogId, Holding> logs{};
+    std::size_t reads = 0;  // On its link.
+    std::string error{};    // Why it is not listed.
+
+    bool is_due = false;     // Its link should be opened.
+    bool is_needed = false;  // Also if it would only be audited.
+    bool is_audit = false;
+    bool is_given_up = false;
+    std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
+    std::optional<base::TimePoint> answer_by{}, forget_at{};
+    base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
+    base::Duration backoff = kRetryMin;
+    base::Duration round_trip{};  // That its last listing took.
+
+    [[nodiscard]] bool keeps() const { return !info.holdings.keeps.empty(); }
+    [[nodiscard]] bool has_answered(std::uint64_t survey) const { return answered >= survey || is_given_up || is_gone; }
+};
+
+class Sources {
+public:
+    class Listener {
+    public:
+        // Its link is closed, and its reads have ended with it.
+        virtual void on_unlinked(Source& source) = 0;
+        // Something has changed that bears on the choice of a source.
+        virtual void on_changed(const Source& source) = 0;
+
+    protected:
+        ~Listener() = default;
+    };
+
+    // The references outlive this. `owner` gets the links, and passes their events on.
+    Sources(Port& port, Links& links, LinkOwner& owner, Listener& listener, const base::EndpointId& self,
+            wire::OpenLogs open);
+    Sources(const Sources&) = delete;
+    Sources& operator=(const Sources&) = delete;
+
+    // Must be the last call, unless the links go as well.
+    void close_all();
+    void set(const HolderInfo& holder);
+    void remove(const base::EndpointId& id);
+    void on_wake(const base::EndpointId& id);
+
+    [[nodiscard]] Source* find(const base::EndpointId& id);
+    [[nodiscard]] Source* find(LinkId link);
+    [[nodiscard]] const std::map<base::EndpointId, Source>& all() const { return sources_; }
+    // The publisher, if it is a source, and the keepers.
+    [[nodiscard]] std::vector<Source*> of(const base::EndpointId& publisher);
+    // Whether the subscription's first listing of it is still to come.
+    [[nodiscard]] bool is_awaited(const Source& source) const;
+    [[nodiscard]] bool is_absent(const base::EndpointId& id) const {
+        const auto source = sources_.find(id);
+        return source == sources_.end() || source->second.is_gone;
+    }
+
+    [[nodiscard]] std::uint64_t begin_survey() { return ++survey_; }
+    // A thorough survey gives a source that was given up another chance.
+    enum class Thorough : std::uint8_t { no, yes };
+    void ask(Source& source, std::uint64_t survey, Thorough thorough);
+    void need(Source& source);
+    // Reads have ended, or keepers follow other publishers than before.
+    void reconsider() { is_dirty_ = true; }
+
+    void on_heard(Source& source);
+    void on_list_end(Source& source, const wire::ListEnd& end);
+    void on_parked(Source& source, const wire::Parked& parked);
+    // Closes its link. It is dialled again after `wait`, or with backoff.
+    void fail(Source& source, const std::string& why, std::optional<base::Duration> wait = {});
+    void on_closed(Source& source, const LinkEnd& end);
+
+    // While the subscriber takes nothing, answers wait behind unread events, and no source is late.
+    void excuse_all();
+    [[nodiscard]] bool has_work() const { return is_dirty_; }
+    void run();
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
+
+private:
+    void unlink(Source& source);
+    void make_due(Source& source);
+    void lose(Source& source);
+    void expect_answer(Source& source);
+    // False: it is forgotten.
+    bool check_timers(Source& source);
+    [[nodiscard]] bool is_vouched(const Source& publisher) const;
+    [[nodiscard]] bool may_dial(Source& source, bool are_keepers_awaited);
+    void dial(Source& source);
+    void tend(Source& source, std::size_t& waiting);
+    // True if the time has come; otherwise run() is repeated then.
+    bool has_come(base::TimePoint time);
+
+    Port& port_;
+    Links& links_;
+    LinkOwner& owner_;
+    Listener& listener_;
+    base::EndpointId self_;
+    wire::OpenLogs open_;
+    std::map<base::EndpointId, Source> sources_;
+    std::set<base::EndpointId> keepers_;
+    std::map<LinkId, base::EndpointId> by_link_;
+    std::uint64_t survey_ = 1;
+    base::TimePoint began_;
+    base::TimePoint audits_at_;  // When the burst of audits will be whole again.
+    bool is_dirty_ = false;
+    std::optional<base::TimePoint> deadline_;
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,85 @@
+#pragma once
+
+// The vocabulary of event streams: settings, work for the disk, and what is reported to the application.
+
+#include <chrono>
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+
+namespace grapevine::services::topics {
+
+struct Config {
+    bool has_disk = false;            // Otherwise the logs are in memory, and there is no DiskOp.
+    std::vector<std::string> keep{};  // Patterns; at most wire::kPatternsMax.
+    // Of all logs of one tenant on this node. Beyond either limit the oldest segment expires. Kafka keeps a week, too.
+    std::uint64_t retention_bytes = 64U << 20U;
+    base::Duration retention_age = std::chrono::days(7);
+    // Bytes by tenant. Beyond them nothing new is taken, and nothing expires for room.
+    std::map<std::string, std::uint64_t, std::less<>> quotas{};
+};
+
+// Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs.
+struct DiskOp {
+    enum class Kind : std::uint8_t {
+        list,    // All files.
+        read,    // `size` bytes from `at`, or fewer at the end of the file.
+        write,   // `data` at `at`; makes the file and its folders. Done when all of that is synced.
+        seal,    // Syncs the file, renames it to `to`, and then cuts it to `size`.
+        remove,  // The file, and folders that are empty then.
+    };
+    Kind kind = Kind::list;
+    std::string path{}, to{};
+    std::uint64_t at = 0, size = 0;
+    base::Bytes data{};
+    std::uint64_t number = 0;
+};
+struct DiskResult {
+    std::uint64_t number = 0;
+    std::optional<base::Error> error{};  // `exhausted`: it may work later.
+    base::Bytes data{};
+    std::map<std::string, std::uint64_t> files{};  // With their sizes.
+};
+
+struct SubscriptionId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const SubscriptionId&, const SubscriptionId&) = default;
+};
+
+// The subscription has something to take, after it had nothing.
+struct Readable {
+    SubscriptionId subscription;
+};
+// These events are as safe as their publisher asked for; or they are not, for this reason.
+struct Acknowledged {
+    std::vector<std::uint64_t> tokens;
+    std::optional<base::Error> error{};
+};
+// Publishing was refused as `busy`, and may be tried again.
+struct PublishRoom {};
+// For the node's log.
+struct Warning {
+    std::string text;
+};
+// For the node's health: a log cannot be written. An empty text ends that.
+struct LogTrouble {
+    std::string subject, text;
+};
+using Report = std::variant<DiskOp, Readable, Acknowledged, PublishRoom, Warning, LogTrouble>;
+
+struct Counters {
+    std::uint64_t published = 0, refused = 0, received = 0, kept = 0, gaps = 0;   // Events, but for the gaps.
+    std::uint64_t bytes_sent = 0, bytes_received = 0;                             // Of batches.
+    std::uint64_t forged = 0, stalls = 0, readers_refused = 0, wakes = 0;         // Of other nodes.
+    std::uint64_t syncs = 0, disk_errors = 0, damaged = 0, segments_expired = 0;  // Of the logs here.
+};
+
+}  // namespace grapevine::services::topics

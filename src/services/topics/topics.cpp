@@ -1,0 +1,210 @@
+#include "services/topics/topics.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hashes.hpp"
+#include "base/units.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+// The directory of a newcomer arrives in some round trips after its first entry; our own choice.
+constexpr base::Duration kFirstSync = std::chrono::seconds(1);
+
+}  // namespace
+
+Topics::Topics(const node::Context& context, transport::StreamTable& table, const Others& others, topics::Config config,
+               std::function<void(topics::Report)> report)
+    : context_(context),
+      credentials_(others.credentials),
+      lookups_(others.lookups),
+      spans_(others.spans),
+      report_(std::move(report)),
+      streams_(table, *this),
+      grants_(credentials_, context.key.id()),
+      engine_(std::move(config), *this, context.key, context.rng),
+      finder_(context, credentials_, lookups_, others.messenger, engine_) {
+    lookups_.on_backbone_change([this](const fabric::Effects& changes) {
+        const auto is_news = [](const fabric::Effect& change) {
+            return !std::holds_alternative<fabric::Refused>(change) &&
+                   !std::holds_alternative<fabric::Broadcast>(change);
+        };
+        if (std::ranges::any_of(changes, is_news)) finder_.refresh();
+    });
+    credentials_.on_change([this] {
+        finder_.refresh();
+        check_keep_grants();
+    });
+}
+
+void Topics::on_start() {
+    started_ = now();
+    is_stale_ = true;
+    finder_.refresh();
+    engine_.start();
+    check_keep_grants();
+}
+
+void Topics::check_keep_grants() {
+    std::string text;
+    for (const std::string& pattern : engine_.config().keep)
+        if (const auto may = grants_.may_anywhere(wire::TopicRight::keep, pattern); !may)
+            text = may.error().message + "; this keeper copies nothing";
+    if (std::exchange(keep_denial_, text) != text) report(topics::LogTrouble{"keeper", text});
+}
+
+std::uint64_t Topics::unix_ms() const {
+    if (context_.config.admission.wall) return context_.config.admission.wall(now()).unix_ms;
+    return context_.config.started_unix_ms + static_cast<std::uint64_t>(base::in_ms(now() - started_));
+}
+
+base::Result<wire::Position> Topics::publish(std::string_view topic, const wire::EventHeaders& headers,
+                                             base::ByteView payload, std::optional<topics::AckRequest> ack,
+                                             base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    const auto traced = spans_.publishing(topic, headers, payload.size(), now);
+    return engine_.publish(topic, traced ? *traced : headers, payload, ack);
+}
+
+void Topics::withdraw(std::uint64_t client, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    engine_.withdraw(client);
+}
+
+base::Result<topics::SubscriptionId> Topics::subscribe(wire::Cursor cursor, wire::ReaderRole role,
+                                                       base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    if (const auto valid = wire::check_pattern(cursor.pattern); !valid) return tl::unexpected(valid.error());
+    const auto has = [&](wire::TopicRight right) { return grants_.may_anywhere(right, cursor.pattern); };
+    if (const auto may = topics::may_read(role, has); !may) return tl::unexpected(may.error());
+    finder_.refresh();
+    return engine_.subscribe(std::move(cursor), role);
+}
+
+void Topics::unsubscribe(topics::SubscriptionId id, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    engine_.unsubscribe(id);
+    finder_.refresh();
+}
+
+std::optional<topics::Item> Topics::next(topics::SubscriptionId id) {
+    auto item = engine_.next(id);
+    if (const auto* event = item ? std::get_if<topics::Event>(&*item) : nullptr)
+        spans_.received(event->log->publisher, event->content, now());
+    return item;
+}
+
+void Topics::on_disk(topics::DiskResult result, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    engine_.on_disk(std::move(result));
+}
+
+bool Topics::is_in_closed_mesh(const base::EndpointId& holder) const {
+    const auto remote = is_member(holder) ? std::nullopt : finder_.remote(holder);
+    return remote ? remote->is_closed : credentials_.authority().has_value();
+}
+
+// A publisher's present ticket counts, too: its mesh may have been closed since, or have changed its authority.
+bool Topics::was_granted(const base::EndpointId& holder, const wire::Batch& batch) {
+    if (!is_in_closed_mesh(holder)) return true;
+    const directory::Entry* publisher = context_.directory.find(batch.log.publisher);
+    return grants_.was_granted(batch, publisher != nullptr ? publisher->digest().ticket : base::ByteView());
+}
+
+void Topics::on_member(const base::EndpointId& id) {
+    const directory::Entry* entry = context_.directory.find(id);
+    if (id == context_.key.id()) return;
+    const bool is_gateway = entry != nullptr && entry->digest().type == node::kGatewayType;
+    finder_.on_gateway(id, is_gateway ? entry->digest().holdings.elsewhere : 0);
+    if (entry == nullptr) return engine_.remove_holder(id);
+    const wire::Digest& digest = entry->digest();
+    engine_.holder().on_peer_changed(id);
+    if (digest.holdings.all().empty()) return engine_.remove_holder(id);
+    const wire::Holdings holdings{digest.holdings.publishes, digest.holdings.keeps};
+    engine_.set_holder({id, holdings, digest.started_unix_ms ^ base::siphash({}, digest.ticket)});
+}
+
+void Topics::on_directory_changed(const directory::Effects& changes) {
+    for (const directory::Effect& change : changes) {
+        if (const auto* added = std::get_if<directory::EntryAdded>(&change)) on_member(added->id);
+        if (const auto* updated = std::get_if<directory::EntryUpdated>(&change)) on_member(updated->id);
+        if (const auto* removed = std::get_if<directory::EntryRemoved>(&change)) {
+            on_member(removed->id);
+            if (removed->cause == directory::RemovalCause::left) engine_.holder().on_peer_left(removed->id);
+        }
+    }
+    if (std::exchange(is_alone_, context_.directory.size() <= 1) == is_alone_) return;
+    if (!is_alone_) joined_at_ = now() + kFirstSync;
+    is_stale_ = true;
+}
+
+bool Topics::is_joining() const {
+    const node::MeshConfig& config = context_.config;
+    const bool has_others = !config.known.members.empty() || std::ranges::any_of(config.seeds, [&](const auto& seed) {
+        return seed.id != context_.key.id();
+    });
+    return has_others && (is_alone_ || joined_at_);
+}
+
+bool Topics::wants_to_write() const {
+    const wire::Holdings& held = engine_.holdings();
+    const bool has_news = is_stale_ || finder_.has_work() || held.publishes != offered_.publishes;
+    return (has_news && !context_.kernel.has_left()) || !failed_.empty() || engine_.has_work();
+}
+
+void Topics::write_more() {
+    for (const auto& [link, end] : std::exchange(failed_, {}))
+        engine_.links().on_closed(link, end);
+    if (!context_.kernel.has_left()) {
+        wire::Holdings holdings = engine_.holdings();
+        holdings.elsewhere = finder_.has_work() ? finder_.elsewhere() : offered_.elsewhere;
+        if (finder_.has_work() || std::exchange(is_stale_, false)) {
+            finder_.run();
+            engine_.set_searching(is_joining() || finder_.is_searching());
+        }
+        if (std::exchange(offered_, holdings) != holdings) context_.kernel.offer(holdings);
+    }
+    engine_.run();
+}
+
+void Topics::on_deadline(base::Now now, node::Work& /*work*/) {
+    engine_.on_deadline();
+    finder_.on_deadline();
+    if (!joined_at_ || *joined_at_ > now) return;
+    joined_at_.reset();
+    is_stale_ = true;
+}
+
+std::optional<base::TimePoint> Topics::next_deadline() const {
+    return base::earliest(base::earliest(engine_.next_deadline(), finder_.next_deadline()), joined_at_);
+}
+
+void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {
+    const topics::Counters& own = engine_.counters();
+    std::uint64_t bytes = 0;
+    for (const auto& [id, log] : engine_.store().logs())
+        bytes += log.bytes;
+    node::append(counters, "events.",
+                 {{"published", own.published},
+                  {"refused", own.refused},
+                  {"received", own.received},
+                  {"kept", own.kept},
+                  {"gaps", own.gaps},
+                  {"bytes_sent", own.bytes_sent},
+                  {"bytes_received", own.bytes_received},
+                  {"forged", own.forged},
+                  {"stalls", own.stalls},
+                  {"readers_refused", own.readers_refused},
+                  {"wakes", own.wakes},
+                  {"syncs", own.syncs},
+                  {"disk_errors", own.disk_errors},
+                  {"damaged", own.damaged},
+                  {"segments_expired", own.segments_expired},
+                  {"links", carriers_.size()},
+                  {"stored_bytes", bytes},
+                  {"unwritten_bytes", engine_.store().unwritten_bytes()}});
+}
+
+}  // namespace grapevine::services

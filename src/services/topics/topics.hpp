@@ -1,0 +1,123 @@
+#pragma once
+
+// The service of event streams (docs/topics.md). It connects the engine (engine.hpp) to the kernel: its links to
+// streams, its holders to the directory, and its questions about rights to the admission tickets.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "services/common/delivery_spans.hpp"
+#include "services/topics/engine.hpp"
+#include "services/topics/finder.hpp"
+#include "services/topics/grants.hpp"
+#include "transport/streams.hpp"
+
+namespace grapevine::services {
+
+class Topics final : public transport::StreamService, private topics::Port {
+public:
+    struct Others {  // All outlive this service.
+        Credentials& credentials;
+        Lookups& lookups;
+        Messenger& messenger;
+        DeliverySpans& spans;
+    };
+    Topics(const node::Context& context, transport::StreamTable& table, const Others& others, topics::Config config,
+           std::function<void(topics::Report)> report);
+
+    // These are as the engine's. Subscribing is also denied if no ticket of this node grants the pattern.
+    base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
+                                         base::ByteView payload, std::optional<topics::AckRequest> ack,
+                                         base::TimePoint now);
+    void withdraw(std::uint64_t client, base::TimePoint now);
+    base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role, base::TimePoint now);
+    void unsubscribe(topics::SubscriptionId id, base::TimePoint now);
+    [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
+    void on_disk(topics::DiskResult result, base::TimePoint now);
+    [[nodiscard]] const topics::Engine& engine() const { return engine_; }
+    [[nodiscard]] std::uint64_t unix_ms() const override;
+
+private:
+    using StreamId = transport::StreamId;
+    using LinkId = topics::LinkId;
+    struct Carrier {  // Of one link.
+        base::EndpointId peer;
+        bool is_dialled = false;  // Its session is held.
+        std::optional<StreamId> stream{};
+        std::size_t unconsumed = 0;
+    };
+
+    void on_start() override;
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
+    void on_drain() override { engine_.drain(); }
+    [[nodiscard]] bool is_busy() const override { return engine_.is_busy(); }
+    void on_leave() override { engine_.stop(); }
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
+    void on_directory_changed(const directory::Effects& changes) override;
+    [[nodiscard]] bool wants_to_write() const override;
+    void write_more() override;
+
+    // topics_streams.cpp
+    [[nodiscard]] bool takes_stream(std::uint8_t tag) const override {
+        return tag == wire::kOpenLogsTag || tag == wire::kWakeTag;
+    }
+    void on_session_up(const transport::SessionUp& /*session*/) override { open_streams(); }
+    void on_session_down(const transport::SessionDown& session) override;
+    void on_streams_available(quic::ConnectionRef /*connection*/) override { open_streams(); }
+    [[nodiscard]] bool on_incoming(StreamId id, const transport::Sender& from, std::uint8_t tag) override;
+    void on_data(const quic::StreamData& event) override;
+    void on_writable(StreamId id) override;
+    void on_reset(const quic::StreamReset& event) override { on_closed({event.connection, event.stream}); }
+    void on_stopped(const quic::StreamStopped& event) override { on_closed({event.connection, event.stream}); }
+    void on_closed(StreamId id) override;
+    void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) override;
+    std::size_t write(LinkId link, base::ByteView data) override;
+    void consume(LinkId link, std::size_t bytes) override;
+    void close(LinkId link) override;
+    void connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted);
+    void open_streams();
+    // The engine hears of it in a later step.
+    void fail(LinkId link, topics::LinkEnd end);
+
+    [[nodiscard]] base::TimePoint now() const override { return context_.kernel.now(); }
+    void report(topics::Report report) override { report_(std::move(report)); }
+    [[nodiscard]] bool is_member(const base::EndpointId& peer) const override {
+        return context_.directory.find(peer) != nullptr;
+    }
+    [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right,
+                                   std::string_view pattern) override {
+        return grants_.may(peer, right, pattern);
+    }
+    [[nodiscard]] bool was_granted(const base::EndpointId& holder, const wire::Batch& batch) override;
+    [[nodiscard]] base::ByteView own_ticket() const override { return credentials_.own_ticket(); }
+    [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
+    void check_keep_grants();
+    void on_member(const base::EndpointId& id);
+    [[nodiscard]] bool is_joining() const;
+
+    node::Context context_;
+    Credentials& credentials_;
+    Lookups& lookups_;
+    DeliverySpans& spans_;
+    std::function<void(topics::Report)> report_;
+    transport::Streams streams_;
+    base::TimePoint started_{};
+    std::optional<base::TimePoint> joined_at_;  // Until its first sync has had time.
+    std::map<LinkId, Carrier> carriers_;        // As many as the engine has links.
+    std::map<StreamId, LinkId> by_stream_;
+    std::map<base::EndpointId, std::set<LinkId>> dialled_;
+    std::set<LinkId> unopened_;
+    std::vector<std::pair<LinkId, topics::LinkEnd>> failed_;
+    topics::Grants grants_;
+    std::string keep_denial_;  // As last reported.
+    wire::Holdings offered_;
+    bool is_stale_ = false;  // Whether the node searches, and what it offers.
+    bool is_alone_ = true;
+    topics::Engine engine_;
+    topics::Finder finder_;
+};
+
+}  // namespace grapevine::services

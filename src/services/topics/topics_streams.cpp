@@ -1,0 +1,125 @@
+// Carries each link of the engine on a stream of its own.
+
+#include <utility>
+
+#include "services/topics/topics.hpp"
+
+namespace grapevine::services {
+
+void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) {
+    carriers_.emplace(link, Carrier{peer});
+    if (const directory::Entry* entry = context_.directory.find(peer)) return connect(link, entry->digest(), wanted);
+    const auto remote = finder_.remote(peer);
+    if (!remote) return fail(link, {"it is not in the directory"});
+    lookups_.find(remote->name, Lookups::Traced::no, [this, link, wanted](const fabric::Outcome& outcome) {
+        if (!carriers_.contains(link)) return;
+        if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
+            return fail(link, {"the lookup in its mesh has failed: " + std::string(fabric::name(outcome.verdict))});
+        connect(link, outcome.candidates.front().digest, wanted);
+    });
+}
+
+void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted) {
+    Carrier& carrier = carriers_.at(link);
+    if (context_.kernel.has_left()) return fail(link, {"this node has left"});
+    if (!wanted.empty() && is_in_closed_mesh(carrier.peer) && !grants_.may_hold(digest.ticket, wanted))
+        return fail(link, {"", true});
+    carrier.is_dialled = true;
+    dialled_[carrier.peer].insert(link);
+    unopened_.insert(link);
+    streams_.connect(carrier.peer);
+    open_streams();
+}
+
+void Topics::open_streams() {
+    std::erase_if(unopened_, [&](LinkId link) {
+        Carrier& carrier = carriers_.at(link);
+        const auto session = streams_.session_to(carrier.peer);
+        if (!session) return false;
+        const auto stream = streams_.open(*session, transport::kStreamsReserved);
+        if (!stream) return false;
+        streams_.isolate(*stream);
+        carrier.stream = *stream;
+        by_stream_[*stream] = link;
+        engine_.links().on_opened(link);
+        return true;
+    });
+}
+
+// Its streams would outlive an outage, but the engine would rather ask another holder.
+void Topics::on_session_down(const transport::SessionDown& session) {
+    const auto links = dialled_.find(session.peer);
+    if (links == dialled_.end()) return;
+    if (!is_member(session.peer)) lookups_.forget(session.peer);
+    for (const LinkId link : std::set(links->second))
+        fail(link, {session.error});
+}
+
+bool Topics::on_incoming(StreamId id, const transport::Sender& from, std::uint8_t /*tag*/) {
+    const auto link = engine_.links().accept(from.peer);
+    if (!link) return false;
+    streams_.isolate(id);
+    carriers_.emplace(*link, Carrier{from.peer, false, id});
+    by_stream_[id] = *link;
+    return true;
+}
+
+void Topics::on_data(const quic::StreamData& event) {
+    const StreamId id{event.connection, event.stream};
+    const auto found = by_stream_.find(id);
+    if (found == by_stream_.end()) return streams_.consume(id, event.data.size());
+    const LinkId link = found->second;
+    carriers_.at(link).unconsumed += event.data.size();
+    engine_.links().on_data(link, event.data);
+    if (event.fin) fail(link, {"it has closed the stream"});
+}
+
+void Topics::on_writable(StreamId id) {
+    if (const auto link = by_stream_.find(id); link != by_stream_.end()) engine_.links().on_writable(link->second);
+}
+
+void Topics::on_closed(StreamId id) {
+    if (const auto link = by_stream_.find(id); link != by_stream_.end()) fail(link->second, {"the stream was reset"});
+}
+
+std::size_t Topics::write(LinkId link, base::ByteView data) {
+    const auto carrier = carriers_.find(link);
+    if (carrier == carriers_.end()) return 0;
+    const auto written = streams_.write(*carrier->second.stream, data);
+    if (!written) fail(link, {written.error().message});
+    return written.value_or(0);
+}
+
+void Topics::consume(LinkId link, std::size_t bytes) {
+    const auto carrier = carriers_.find(link);
+    if (carrier == carriers_.end()) return;
+    carrier->second.unconsumed -= bytes;
+    streams_.consume(*carrier->second.stream, bytes);
+}
+
+void Topics::close(LinkId link) {
+    const auto found = carriers_.extract(link);
+    if (found.empty()) return;
+    const Carrier& carrier = found.mapped();
+    unopened_.erase(link);
+    if (carrier.stream) {
+        by_stream_.erase(*carrier.stream);
+        streams_.consume(*carrier.stream, carrier.unconsumed);
+        streams_.reset(*carrier.stream, 0);
+        streams_.stop(*carrier.stream, 0);
+        streams_.let_idle(*carrier.stream);
+    }
+    if (!carrier.is_dialled) return;
+    std::set<LinkId>& links = dialled_.at(carrier.peer);
+    links.erase(link);
+    if (!links.empty()) return;
+    dialled_.erase(carrier.peer);
+    streams_.release(carrier.peer);
+}
+
+void Topics::fail(LinkId link, topics::LinkEnd end) {
+    close(link);
+    failed_.emplace_back(link, std::move(end));
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,121 @@
+#pragma once
+
+// Engines on a virtual network, with disks that can fail, for tests. Links are ordered and have a window, as streams
+// do. The directory is a delay: others hear of a node's holdings, or of its death, a while later.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/topics/engine.hpp"
+
+namespace grapevine::services::topics {
+
+class World {
+public:
+    class Node final : public Port {
+    public:
+        Node(World& world, std::size_t number, Config settings);
+
+        [[nodiscard]] base::TimePoint now() const override { return world_.now_; }
+        [[nodiscard]] std::uint64_t unix_ms() const override;
+
+        // As if the peer had sent it on the n-th of this node's links.
+        void inject(std::size_t n, base::ByteView data);
+
+        std::size_t index;
+        base::SecretKey key;
+        Config config;
+        std::unique_ptr<Engine> engine;  // Null: it is down.
+        MemoryDisk disk;
+        bool is_disk_full = false;
+        bool is_remote = false;     // As if in another mesh than all others.
+        std::int64_t clock_ms = 0;  // Ahead of the world's.
+        std::uint64_t incarnation = 0;
+        base::TimePoint changed_at{};  // When it last started, or was cut off from anybody or joined again.
+        std::vector<std::string> warnings;
+        std::map<std::string, std::string> troubles;
+        std::function<void(const Report&)> listener;
+        // May change a batch that it sends. False drops it.
+        std::function<bool(base::Bytes&)> tamper;
+
+    private:
+        friend class World;
+        void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) override;
+        std::size_t write(LinkId link, base::ByteView data) override;
+        void consume(LinkId link, std::size_t bytes) override;
+        void close(LinkId link) override;
+        void report(Report report) override;
+        [[nodiscard]] bool is_member(const base::EndpointId& peer) const override;
+        [[nodiscard]] base::Status may(const base::EndpointId&, wire::TopicRight, std::string_view) override {
+            return {};
+        }
+        [[nodiscard]] bool was_granted(const base::EndpointId&, const wire::Batch&) override { return true; }
+        [[nodiscard]] base::ByteView own_ticket() const override { return {}; }
+
+        struct End {  // Of a link.
+            std::size_t peer = 0;
+            std::optional<LinkId> other{};  // Absent: the peer has not accepted it yet.
+            std::size_t credit = 0;
+            bool is_blocked = false;
+            wire::LogFrameReader sent{};  // For `tamper`.
+        };
+        void execute_next();
+        [[nodiscard]] base::Bytes tampered(End& end, base::ByteView data);
+
+        World& world_;
+        base::Rng rng_;
+        std::map<LinkId, End> ends_;
+        std::deque<DiskOp> ops_;
+        std::set<std::size_t> members_;
+        std::set<std::size_t> seen_by_;  // Empty: by all.
+        wire::Holdings announced_;
+        std::optional<base::TimePoint> timer_;
+    };
+
+    explicit World(std::uint64_t seed) : rng(seed) {}
+
+    Node& add(Config config);
+    [[nodiscard]] Node& node(std::size_t index) { return *nodes_[index]; }
+    [[nodiscard]] std::size_t size() const { return nodes_.size(); }
+    void start(Node& node);
+    // As start(), for a large world: only these nodes hear of it, and it only of them.
+    void start_unseen(Node& node, std::set<std::size_t> but_by);
+    // A write that is under way is lost, torn, or whole.
+    void crash(Node& node);
+    void set_cut(std::size_t a, std::size_t b, bool is_cut);
+    [[nodiscard]] bool is_cut(std::size_t a, std::size_t b) const { return cuts_.contains(std::minmax(a, b)); }
+    // After a call into its engine.
+    void settle(Node& node);
+
+    [[nodiscard]] base::TimePoint now() const { return now_; }
+    void after(base::Duration wait, std::function<void()> deed) { deeds_.emplace(now_ + wait, std::move(deed)); }
+    void run_for(base::Duration time);
+    bool run_until(const std::function<bool()>& condition, base::Duration limit);
+
+    base::Rng rng;
+    base::Duration latency = std::chrono::milliseconds(5);
+    base::Duration disk_time = std::chrono::milliseconds(2);  // At most, for one operation.
+    std::size_t window = 64U << 10U;
+    std::uint64_t dials = 0, bytes = 0;
+
+private:
+    // Unless the node has crashed by then.
+    void later(Node& node, base::Duration wait, std::function<void()> deed);
+    // Over a link, unless the two are cut off by then.
+    void send(const Node& from, std::size_t to, std::function<void(Node&)> deed);
+    void tell_of(Node& observer, const Node& subject, base::Duration wait);
+    void break_links(Node& node, std::size_t peer);
+
+    base::TimePoint now_{std::chrono::seconds(1000)};
+    std::vector<std::unique_ptr<Node>> nodes_;
+    std::map<base::EndpointId, std::size_t> by_id_;
+    std::set<std::pair<std::size_t, std::size_t>> cuts_;
+    std::multimap<base::TimePoint, std::function<void()>> deeds_;
+};
+
+}  // namespace grapevine::services::topics

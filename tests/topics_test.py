@@ -1,0 +1,296 @@
+#!/usr/bin/env python3
+"""`grapevine pub`, `sub` and `topics` with real nodes and real files."""
+
+import contextlib
+import json
+import os
+import signal
+import sys
+
+import cli_support as cli
+import topics_support as topics
+from closed_support import Closed
+from forward_support import Node
+
+
+class Nodes(contextlib.ExitStack):
+    """Each has the data directory of its type. The first one of a mesh is the seed of the others."""
+
+    def __init__(self, home):
+        super().__init__()
+        self.home, self.seeds = home, {}
+
+    def start(self, kind, *words, mesh="m", **more):
+        folder = self.home / f"{mesh}-{kind}"
+        seed = ("--seed", self.seeds[mesh].ticket) if mesh in self.seeds and self.seeds[mesh].folder != folder else ()
+        node = self.enter_context(Node(self.home, "--mesh", mesh, "--type", kind, "--bind", "127.0.0.1:0", "--data-dir",
+                                       folder, *seed, *words, **more))
+        node.folder = folder
+        self.seeds.setdefault(mesh, node)
+        return node
+
+
+def lines(first, end, padding=0):
+    return "".join(f"{number}{'.' * padding}\n" for number in range(first, end))
+
+
+def pub(node, topic, text, *words):
+    code, _, err = node.run("pub", topic, *words, stdin=text.encode())
+    assert code == 0, err
+
+
+def history(node, pattern, *words):
+    code, out, err = node.run("sub", pattern, "--from", "start", "--until-caught-up", "--json", *words)
+    told = [json.loads(line) for line in out.splitlines()]
+    assert code == (3 if any(one["event"] == "gap" for one in told) else 0), (code, out[-300:], err)
+    return told
+
+
+def payloads(told):
+    return "".join(one["payload"] + "\n" for one in told if one["event"] == "message")
+
+
+def segments(node):
+    return sorted(path for path in (node.folder / "events").rglob("*") if path.is_file())
+
+
+def a_publisher_that_appears_later_in_another_mesh_is_heard(home):
+    with Nodes(home) as nodes:
+        first = nodes.start("gateway", mesh="one")
+        nodes.start("gateway", "--fabric-seed", first.ticket, mesh="two")
+        reader = nodes.start("reader", mesh="two")
+        with cli.Program(home, "sub", "acme/*/eu", "--json", "--count", 2, "--node", reader.name) as sub:
+            sub.event("caught_up", 30)
+            writer = nodes.start("writer", mesh="one")
+            pub(writer, "acme/orders/us", "other\n")
+            pub(writer, "acme/orders/eu", "a\nb\n", "--header", "k=v")
+            for payload, offset in ("a", 1), ("b", 2):
+                event = sub.event("message", 30)
+                assert (event["payload"], event["offset"], event["publisher"]) == (payload, offset, writer.id), event
+                assert (event["topic"], event["headers"]["k"]) == ("acme/orders/eu", "v"), event
+            assert sub.proc.wait(20) == 0
+        assert {row["topic"]: row["events"] for row in reader.ask("topics")["topics"]} == {
+            "acme/orders/eu": 2, "acme/orders/us": 1}
+
+
+def a_cursor_goes_on_where_it_ended_also_on_another_node(home):
+    with Nodes(home) as nodes:
+        writer, reader = nodes.start("writer"), nodes.start("reader")
+        pub(writer, "acme/x", lines(0, 1000))
+        words = "--from", "start", "--cursor", home / "cursor"
+        assert reader.run("sub", "acme/**", *words, "--count", 300)[:2] == (0, lines(0, 300))
+        readers = reader.ask("topics", "acme/**", "--cursor", home / "cursor")["logs"][0]["readers"]
+        assert [one["lag"] for one in readers if one["role"] == "cursor"] == [700], readers
+        assert writer.run("sub", "acme/**", *words, "--count", 700)[:2] == (0, lines(300, 1000))
+        code, _, err = reader.run("sub", "acme/y", *words)
+        assert code == 2 and "is of pattern 'acme/**'" in err, err
+
+
+def events_outlive_their_publisher(home):
+    with Nodes(home) as nodes:
+        reader, writer = nodes.start("reader"), nodes.start("writer")
+        code, _, err = writer.run("pub", "acme/x", "0", "--copies", 1, "--timeout", "1s")
+        assert code == 124 and "keepers" in err, err
+        nodes.start("keeper", "--keep", "acme/**")
+        pub(writer, "acme/x", lines(1, 500), "--copies", 1, "--timeout", "30s")
+        assert writer.end() == 0
+        assert payloads(history(reader, "acme/**")) == lines(0, 500)
+
+
+def clients_that_gave_up_on_keepers_hold_up_nobody(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        pub(node, "acme/x", "first\n")
+        before = node.descriptors()
+        assert node.run("pub", "acme/x", "--copies", 2, "--timeout", "1s", stdin=lines(0, 100_000).encode())[0] == 124
+        pub(node, "acme/x", "plain\n")
+        cli.wait_until(lambda: node.descriptors() <= before, 10, "the client's socket is closed")
+        nodes.start("keeper", "--keep", "acme/**")
+        pub(node, "acme/x", "copied\n", "--copies", 1, "--timeout", "30s")
+
+
+def a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone(home):
+    as_owner = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        pub(node, "acme/x", "kept\n")
+        node.end(signal.SIGKILL)
+        file = segments(node)[0]
+        file.chmod(0)
+        (node.folder / "events" / "lost+found").mkdir(mode=0)
+        node = nodes.start("writer", under=as_owner)
+        for words in ("pub", "acme/x", "new"), ("sub", "acme/x"):
+            code, _, err = node.run(*words)
+            assert code == 1 and file.name in err, (code, err)
+        assert "event_log" in node.run("health", "--json")[1]
+        file.chmod(0o600)
+        cli.wait_until(lambda: node.run("pub", "acme/x", "new")[0] == 0, 30, "the log is opened")
+        assert payloads(history(node, "acme/x")) == "kept\nnew\n"
+
+
+def nothing_acknowledged_is_lost_when_all_are_killed_in_turn(home):
+    with Nodes(home) as nodes:
+        nodes.start("seed")
+        words = {"writer": (), "keeper": ("--keep", "acme/**"), "reader": ()}
+        running = {kind: nodes.start(kind, *more) for kind, more in words.items()}
+        publisher = topics.Publisher(running["writer"].folder, "w", "acme/x", burst=20, pause_s=0.01)
+        subscriber = topics.Subscriber(running["reader"].folder, "r", "acme/**")
+        publisher.start()
+        subscriber.start()
+        for kind in [*words] * 2:
+            wanted = len(subscriber.events) + 200
+            cli.wait_until(lambda: len(subscriber.events) > wanted, 60, f"events flow before the {kind} is killed")
+            running[kind].end(signal.SIGKILL)
+            running[kind] = nodes.start(kind, *words[kind])
+        publisher.stopped.set()
+        publisher.join()
+        with contextlib.suppress(AssertionError):
+            cli.wait_until(lambda: not topics.findings([publisher], [subscriber]), 60, "", look_ms=200)
+        subscriber.stopped.set()
+        assert not (found := topics.findings([publisher], [subscriber])), found
+
+
+def a_torn_tail_is_cut_off_and_said(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        pub(node, "acme/x", "kept\n")
+        pub(node, "acme/x", "torn\n")
+        before = history(node, "**")
+        node.end(signal.SIGKILL)
+        os.truncate(segments(node)[-1], segments(node)[-1].stat().st_size - 3)
+        node = nodes.start("writer")
+        pub(node, "acme/x", "new\n")
+        after = history(node, "**")
+        assert payloads(after) == "kept\nnew\n" and after[1]["epoch"] > before[1]["epoch"], after
+        assert "cut off" in node.errors(), node.errors()
+
+
+def damage_is_a_gap_unless_a_keeper_has_the_events(home):
+    with Nodes(home) as nodes:
+        reader, writer = nodes.start("reader"), nodes.start("writer")
+        keeper = nodes.start("keeper", "--keep", "acme/**")
+        for word in "first", "second", "third":
+            pub(writer, "acme/x", word + "\n", "--copies", 1, "--timeout", "30s")
+        assert (writer.end(), keeper.end()) == (0, 0)
+        file = segments(writer)[0]
+        file.write_bytes(file.read_bytes().replace(b"second", b"SECOND"))
+        nodes.start("writer")
+        told = history(reader, "acme/**")
+        gaps = [(one["from"]["offset"], one["to"]["offset"], one["reason"]) for one in told if one["event"] == "gap"]
+        assert (payloads(told), gaps) == ("first\nthird\n", [(1, 2, "missing")]), told
+        keeper = nodes.start("keeper", "--keep", "acme/**")
+        cli.wait_until(lambda: keeper.id in reader.run("ls", "--json")[1], 30, "the keeper is known")
+        assert payloads(history(reader, "acme/**")) == "first\nsecond\nthird\n"
+
+
+def what_has_expired_is_a_gap(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer", "--retention-size", "256KiB")
+        for first in range(0, 1000, 50):
+            pub(node, "acme/x", lines(first, first + 50, 1000))
+        gap, *rest = history(node, "acme/**")
+        assert (gap["event"], gap["reason"], gap["from"]["offset"]) == ("gap", "expired", 0), gap
+        assert payloads(rest) == lines(gap["to"]["offset"], 1000, 1000)
+        assert sum(path.stat().st_size for path in segments(node)) < 400_000
+
+
+def refuses_when_full(node, words):
+    stored = ""
+    for first in range(0, 5000, 50):
+        code, out, err = node.run("pub", "acme/x", "--json", stdin=lines(first, first + 50, 1000).encode())
+        stored += lines(first, first + json.loads(out)["stored"], 1000)
+        if code != 0:
+            break
+    assert code == 1 and words in err, (code, err)
+    assert stored and payloads(history(node, "acme/**")).startswith(stored)
+
+
+def a_quota_refuses_one_tenant(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer", "--quota", "acme=256KiB")
+        refuses_when_full(node, "quota")
+        pub(node, "other/x", "fine\n")
+
+
+def a_full_disk_refuses_until_there_is_room(home):
+    if os.geteuid() != 0:
+        return
+    folder = home / "m-writer" / "events"
+    folder.parent.mkdir(mode=0o700)
+    folder.mkdir(mode=0o700)
+    small = "unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=2m,mode=700 none "$0" && exec "$@"', folder
+    with Nodes(home) as nodes:
+        node = nodes.start("writer", under=small)
+        ballast = f"/proc/{node.proc.pid}/root{folder}/ballast"
+        with open(ballast, "wb") as file:
+            file.write(bytes(1 << 20))
+        refuses_when_full(node, "No space left")
+        assert "event_log" in node.run("health", "--json")[1]
+        os.remove(ballast)
+        cli.wait_until(lambda: node.run("pub", "acme/x", "again")[0] == 0, 30, "it writes again")
+        assert "event_log" not in node.run("health", "--json")[1]
+
+
+def the_largest_event_passes_and_bad_ones_do_not(home):
+    with Nodes(home) as nodes:
+        writer, reader = nodes.start("writer"), nodes.start("reader")
+        largest = os.urandom(8 << 20).hex()
+        pub(writer, "acme/x", largest, "--file", "-")
+        assert reader.run("sub", "acme/x", "--from", "start", "--count", 1)[:2] == (0, largest + "\n")
+        for words, stdin, said in ((("pub", "acme/x", "--file", "-"), largest + "!", "16 MiB"),
+                                   (("pub", "acme/*", "x"), "", "topic 'acme/*'"),
+                                   (("sub", "acme/**/x"), "", "must be the last part"),
+                                   (("sub", "acme/x", "--from", "2200-01-01T00:00:00Z"), "", "future")):
+            code, _, err = writer.run(*words, stdin=stdin.encode())
+            assert code == 2 and said in err, (words, code, err)
+
+
+def tickets_grant_by_pattern(home):
+    closed = Closed(home)
+    with contextlib.ExitStack() as stack:
+        def start(name, seeds, *grants, words=()):
+            ticket = closed.ticket(name, "--for", "1d", *grants)
+            return stack.enter_context(Node(home, *closed.words(name, seeds, ticket=ticket), *words))
+        writer = start("writer", (), "--publish", "acme/**", "--publish", "other/**")
+        reader = start("reader", [writer.ticket], "--subscribe", "acme/open/**")
+        nobody = start("nobody", [writer.ticket], words=("--keep", "acme/**"))
+        assert "event_log" in nobody.run("health", "--json")[1]
+        keeper = start("keeper", [writer.ticket], "--keep", "other/**", words=("--keep", "other/**"))
+        for topic in "acme/secret", "acme/open/x", "other/secret":
+            pub(writer, topic, topic + "\n")
+        assert payloads(history(reader, "acme/open/**")) == "acme/open/x\n"
+        assert [row["topic"] for row in reader.ask("topics")["topics"]] == ["acme/open/x"]
+        assert "other" not in json.dumps(reader.ask("topics"))
+        cli.wait_until(lambda: [row["topic"] for row in keeper.ask("topics")["topics"]] == ["other/secret"], 30,
+                       "a keeper lists what it may keep")
+        for node, *words in ((keeper, "sub", "other/**"), (reader, "sub", "acme/**"), (reader, "pub", "acme/open/x", "x"),
+                             (writer, "pub", "third/x", "x"), (nobody, "sub", "acme/open/x"), (nobody, "topics")):
+            code, out, err = node.run(*words)
+            assert (code, out) == (5, ""), (words, code, out, err)
+
+
+def up_has_a_stream_and_each_event_is_a_trace(home):
+    with cli.Program(home, "up", "--events", 20, "--console", "127.0.0.1:0", "--json") as up:
+        reader = next(row["name"] for row in json.loads(up.line(60))["nodes"] if row["mesh"] == "mesh2")
+        code, out, err = cli.run(home, "sub", "demo/orders", "--count", 1, "--json", "--node", reader)
+        assert code == 0, err
+        event = next(one for one in map(json.loads, out.splitlines()) if one["event"] == "message")
+        trace = event["headers"]["traceparent"].split("-")[1]
+
+        def is_whole():
+            shown = cli.run(home, "trace", "show", trace)[1]
+            return "mesh.publish" in shown and "mesh.receive" in shown
+        cli.wait_until(is_whole, 60, "the trace leads from the publisher to a subscriber", look_ms=500)
+        assert up.end() == 0
+
+
+if __name__ == "__main__":
+    cases = [a_publisher_that_appears_later_in_another_mesh_is_heard, a_cursor_goes_on_where_it_ended_also_on_another_node,
+             events_outlive_their_publisher, nothing_acknowledged_is_lost_when_all_are_killed_in_turn,
+             clients_that_gave_up_on_keepers_hold_up_nobody,
+             a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone,
+             a_torn_tail_is_cut_off_and_said, damage_is_a_gap_unless_a_keeper_has_the_events, what_has_expired_is_a_gap,
+             a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
+             the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,
+             up_has_a_stream_and_each_event_is_a_trace]
+    sys.exit(cli.main([case for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]]))
