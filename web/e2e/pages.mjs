@@ -24,6 +24,8 @@ export async function pagePaths() {
     cards: '/nodes?view=cards',
     node: `/nodes/${node.id}`,
     cache: '/cache',
+    topics: '/topics',
+    tail: '/topics?tail=**',
     timeline: '/timeline',
     then: `/timeline?at=${world.now_unix_ms}`,
     messages: '/messages',

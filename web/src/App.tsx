@@ -13,6 +13,7 @@ import { Paths } from './pages/Paths';
 import { Services } from './pages/Services';
 import { Tests } from './pages/Tests';
 import { Timeline } from './pages/Timeline';
+import { Topics } from './pages/Topics';
 import { Topology } from './pages/Topology';
 import { Boot, TracePage, Traces } from './pages/Traces';
 import { VerdictBar } from './pages/VerdictBar';
@@ -27,6 +28,8 @@ function View({ route: { page, rest, query } }: { route: Route }): React.JSX.Ele
       return <Paths query={query} />;
     case 'cache':
       return <Cache query={query} />;
+    case 'topics':
+      return <Topics query={query} />;
     case 'timeline':
       return <Timeline query={query} />;
     case 'messages':

@@ -8,6 +8,7 @@ export const PAGES = [
   'nodes',
   'paths',
   'cache',
+  'topics',
   'timeline',
   'traces',
   'boot',

@@ -16,6 +16,7 @@ export const GROUPS: { name: string; pages: PageName[] }[] = [
       { page: 'nodes', name: 'Nodes', key: 'n' },
       { page: 'paths', name: 'Paths', key: 'p' },
       { page: 'cache', name: 'Cache', key: 'd' },
+      { page: 'topics', name: 'Topics', key: 'v' },
       { page: 'alerts', name: 'Alerts', key: 'a' },
     ],
   },

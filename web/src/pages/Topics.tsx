@@ -1,0 +1,189 @@
+// Event streams as one node sees them: topics, who holds their logs, how far each reader is behind, and a live tail.
+
+import { useEffect, useState } from 'react';
+import { withParameters } from '../core/api';
+import { bytes, clockMs, count, perSecond, shortId } from '../core/format';
+import { href } from '../core/route';
+import { useFetched } from '../live/fetched';
+import { useWorld } from '../live/hooks';
+import { Choice, TextFilter } from '../ui/fields';
+import { Empty } from '../ui/Empty';
+import { Link } from '../ui/Link';
+import { Table, type Column } from '../ui/Table';
+
+const EVERY_MS = 2000;
+const TAIL_EVERY_MS = 1000;
+const TAIL_MAX = 200;
+
+interface Topic {
+  topic: string;
+  publishers: number;
+  events: number;
+  bytes: number;
+  events_per_minute: number;
+}
+interface Log {
+  tenant: string;
+  publisher: string;
+  name: string;
+  holders: { name: string; role: string; first: number; end: number; bytes: number }[];
+  readers: { name: string; role: string; holder: string; lag: number }[];
+}
+interface Survey {
+  topics: Topic[];
+  logs: Log[];
+  unanswered: { holder: string; why: string }[];
+}
+interface TailEvent {
+  topic: string;
+  publisher: string;
+  epoch: string;
+  offset: number;
+  unix_ms: number;
+  bytes: number;
+  payload: string;
+}
+type Holder = Log['holders'][number] & { log: Log };
+type Reader = Log['readers'][number] & { log: Log };
+
+function numbers<Row>(key: string, name: string, of: (row: Row) => number, text = count): Column<Row> {
+  return { key, name, number: true, sort: of, cell: (row) => text(of(row)) };
+}
+
+function texts<Row>(key: string, name: string, of: (row: Row) => string, minor = false): Column<Row> {
+  return { key, name, minor, sort: of, cell: of };
+}
+
+const HOLDERS: Column<Holder>[] = [
+  texts('tenant', 'Tenant', (row) => row.log.tenant),
+  texts('publisher', 'Publisher', (row) => row.log.name),
+  texts('holder', 'Held by', (row) => (row.role === 'keeper' ? `keeper ${row.name}` : 'itself')),
+  numbers('first', 'First', (row) => row.first, String),
+  numbers('end', 'End', (row) => row.end, String),
+  numbers('bytes', 'Size', (row) => row.bytes, bytes),
+];
+const READERS: Column<Reader>[] = [
+  texts('reader', 'Reader', (row) => row.name),
+  texts('role', 'As', (row) => row.role, true),
+  texts('tenant', 'Tenant', (row) => row.log.tenant),
+  texts('publisher', 'Publisher', (row) => row.log.name, true),
+  texts('holder', 'From', (row) => row.holder, true),
+  numbers('lag', 'Lag', (row) => row.lag),
+];
+
+function keyOf(event: TailEvent): string {
+  return `${event.topic} ${event.publisher} ${event.epoch} ${event.offset}`;
+}
+
+export function Topics({ query }: { query: URLSearchParams }): React.JSX.Element {
+  const store = useWorld();
+  // Gateways first: in closed meshes only they may read other meshes.
+  const local = [...store.nodes.values()]
+    .filter((node) => node.here && node.type !== 'console')
+    .sort((a, b) => Number(b.type === 'gateway') - Number(a.type === 'gateway') || a.name.localeCompare(b.name));
+  const node = local.find(({ name }) => name === query.get('node')) ?? local[0];
+  const tail = query.get('tail');
+  return (
+    <section className="page" aria-labelledby="title">
+      <div className="head">
+        <h1 id="title">Topics {node && <small>as {node.name} sees them</small>}</h1>
+        <div className="filters">
+          <Choice query={query} name="node" label="Node" all="any" options={local.map(({ name }) => name)} />
+          <TextFilter query={query} name="tail" label="Tail" placeholder="acme/**" />
+        </div>
+      </div>
+      {!node && store.loaded && <Empty>No node runs on this machine. On its own, type `grapevine topics`.</Empty>}
+      {node && tail && <Tail key={`${node.id} ${tail}`} node={node.id} pattern={tail} />}
+      {node && <Tables key={node.id} node={node.id} query={query} />}
+    </section>
+  );
+}
+
+function Tables({ node, query }: { node: string; query: URLSearchParams }): React.JSX.Element {
+  const { data, error } = useFetched<Survey>(withParameters('/api/topics', { node }), EVERY_MS);
+  if (error) return <p className="banner">{error}</p>;
+  if (!data) return <p role="status">Asking the holders…</p>;
+  const tailOf = (topic: string): string => href('topics', '', { node: query.get('node'), tail: topic });
+  const topics: Column<Topic>[] = [
+    { key: 'topic', name: 'Topic', sort: (t) => t.topic, cell: (t) => <Link to={tailOf(t.topic)}>{t.topic}</Link> },
+    numbers('rate', 'Rate', (t) => t.events_per_minute / 60, perSecond),
+    numbers('events', 'Events', (t) => t.events),
+    numbers('bytes', 'Size', (t) => t.bytes, bytes),
+    { ...numbers<Topic>('publishers', 'Publishers', (t) => t.publishers), minor: true },
+  ];
+  const holders = data.logs.flatMap((log) => log.holders.map((row) => ({ ...row, log })));
+  const readers = data.logs.flatMap((log) => log.readers.map((row) => ({ ...row, log })));
+  const place = (row: Holder | Reader): string => `${row.log.tenant} ${row.log.publisher} ${row.name} ${row.role}`;
+  return (
+    <>
+      {data.unanswered.map(({ holder, why }) => (
+        <p key={holder + why} className="banner">
+          There may be more. {holder && `${holder}: `}
+          {why}.
+        </p>
+      ))}
+      {holders.length === 0 ? (
+        <Empty>No events are held. Publish one with `grapevine pub acme/orders hello`.</Empty>
+      ) : (
+        <>
+          <Table
+            label="Topics"
+            columns={topics}
+            rows={data.topics}
+            keyOf={(t) => t.topic}
+            query={query}
+            first="topic"
+          />
+          <h2>Logs</h2>
+          <Table label="Logs" columns={HOLDERS} rows={holders} keyOf={place} />
+          <h2>Readers</h2>
+          {readers.length === 0 ? (
+            <Empty>Nobody reads at present. Readers of an idle log close their links.</Empty>
+          ) : (
+            <Table label="Readers" columns={READERS} rows={readers} keyOf={(row) => `${place(row)} ${row.holder}`} />
+          )}
+        </>
+      )}
+    </>
+  );
+}
+
+// Each answer has events of the last seconds, so answers overlap. Of a fast topic they have only some.
+function Tail({ node, pattern }: { node: string; pattern: string }): React.JSX.Element {
+  const store = useWorld();
+  const url = withParameters('/api/topics', { node, tail: pattern });
+  const { data, error } = useFetched<{ events: TailEvent[]; has_more: boolean }>(url, TAIL_EVERY_MS);
+  const [events, setEvents] = useState<TailEvent[]>([]);
+  useEffect(() => {
+    setEvents((before) =>
+      [...new Map([...before, ...(data?.events ?? [])].map((event) => [keyOf(event), event])).values()]
+        .sort((a, b) => b.unix_ms - a.unix_ms || b.offset - a.offset)
+        .slice(0, TAIL_MAX),
+    );
+  }, [data]);
+  const columns: Column<TailEvent>[] = [
+    { key: 'time', name: 'Time', cell: (e) => clockMs(e.unix_ms) },
+    { key: 'topic', name: 'Topic', minor: true, cell: (e) => e.topic },
+    {
+      key: 'publisher',
+      name: 'Publisher',
+      minor: true,
+      cell: (e) => store.nodes.get(e.publisher)?.name ?? shortId(e.publisher),
+    },
+    { key: 'offset', name: 'Offset', minor: true, number: true, cell: (e) => e.offset },
+    { key: 'payload', name: 'Payload', wrap: true, cell: (e) => <span className="mono">{e.payload}</span> },
+  ];
+  return (
+    <>
+      <h2>
+        Tail of {pattern} {data?.has_more && <small>a sample; `grapevine sub` shows all</small>}
+      </h2>
+      {error && <p className="banner">{error}</p>}
+      {events.length === 0 ? (
+        <Empty>No event yet.</Empty>
+      ) : (
+        <Table label="Tail" columns={columns} rows={events} keyOf={keyOf} />
+      )}
+    </>
+  );
+}
