@@ -138,7 +138,7 @@ private:
         world_.settle(node);
     }
 
-    // A subscriber from now is owed what is published from then on, unless a clock is ever set back (docs/limits.md).
+    // A subscriber from now is owed what is published from then on, unless a clock is ever set back (docs/topics.md).
     void add_subscriber(World::Node& node) {
         static constexpr std::array<std::string_view, 5> kPatterns{"**", "a/**", "a/x", "*/x", "b/**"};
         wire::Cursor cursor{std::string(kPatterns[rng_.index(kPatterns.size())]), {}, {}};
@@ -233,6 +233,7 @@ private:
         for (const auto& [path, bytes] : node.disk.files) {
             const wire::SegmentName name = *wire::parse_segment_path(path);
             if (name.log != log || name.first.epoch != position.epoch || name.first > position) continue;
+            if (node.is_expiring(path)) continue;
             for (base::ByteView rest = bytes; !rest.empty();) {
                 const wire::ScannedRecord record = wire::scan_record(rest, rest.size());
                 rest = rest.subspan(record.bytes);

@@ -3,6 +3,7 @@
 // Engines on a virtual network, with disks that can fail, for tests. Links are ordered and have a window, as streams
 // do. The directory is a delay: others hear of a node's holdings, or of its death, a while later.
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,6 +25,12 @@ public:
         [[nodiscard]] base::TimePoint now() const override { return world_.now_; }
         [[nodiscard]] std::uint64_t unix_ms() const override;
 
+        // The file has expired, and the disk is still to empty it.
+        [[nodiscard]] bool is_expiring(const std::string& path) const {
+            return std::ranges::any_of(ops_, [&](const DiskOp& op) {
+                return op.kind == DiskOp::Kind::seal && op.size == 0 && op.path == path;
+            });
+        }
         // As if the peer had sent it on the n-th of this node's links.
         void inject(std::size_t n, base::ByteView data);
 
