@@ -34,8 +34,8 @@ def drive(home, words, **variables):
     assert done.returncode == 0, "parts failed"
 
 
-def run(home, *words):
-    with cli.Program(home, "up", "--json", "--produce", "5", "--allow-faults") as up:
+def run(home, *words, flow="--produce"):
+    with cli.Program(home, "up", "--json", flow, "5", "--allow-faults") as up:
         state = json.loads(up.line(90))
         url, _, token = state["console"].partition("/#token=")
         drive(home, words, GRAPEVINE_CONSOLE=url, GRAPEVINE_TOKEN=token, GRAPEVINE_CONSOLE_PID=str(console_of(up.proc.pid)),
@@ -45,6 +45,10 @@ def run(home, *words):
 
 def every_page_and_action(home):
     run(home, "e2e/run.mjs")
+
+
+def topics_and_their_tail(home):
+    run(home, "e2e/topics.mjs", flow="--events")
 
 
 def what_it_says_is_true(home):
@@ -58,4 +62,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--soak"]:
         SOAK_S = sys.argv[2]
         sys.exit(cli.main([what_it_says_is_true]))
-    sys.exit(cli.main([every_page_and_action, what_it_says_is_true]))
+    sys.exit(cli.main([every_page_and_action, topics_and_their_tail, what_it_says_is_true]))

@@ -126,6 +126,7 @@ function Tables({ node, query }: { node: string; query: URLSearchParams }): Reac
         <Empty>No events are held. Publish one with `grapevine pub acme/orders hello`.</Empty>
       ) : (
         <>
+          <h2>Rates and sizes</h2>
           <Table
             label="Topics"
             columns={topics}
@@ -182,7 +183,7 @@ function Tail({ node, pattern }: { node: string; pattern: string }): React.JSX.E
       {events.length === 0 ? (
         <Empty>No event yet.</Empty>
       ) : (
-        <Table label="Tail" columns={columns} rows={events} keyOf={keyOf} />
+        <Table label="Tail" tall columns={columns} rows={events} keyOf={keyOf} />
       )}
     </>
   );
