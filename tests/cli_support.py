@@ -7,6 +7,7 @@ import signal
 import subprocess
 import tempfile
 import time
+import traceback
 from pathlib import Path
 
 BIN = Path(os.environ["GRAPEVINE_BIN_DIR"])
@@ -104,6 +105,7 @@ def main(cases):
                 print(f"ok      {case.__name__}", flush=True)
             except (AssertionError, OSError, ValueError, KeyError, subprocess.TimeoutExpired) as error:
                 failed += 1
-                print(f"FAILED  {case.__name__}: {error}", flush=True)
+                where = traceback.extract_tb(error.__traceback__)[-1]
+                print(f"FAILED  {case.__name__}: {str(error) or f'line {where.lineno}: {where.line}'}", flush=True)
     print(f"{len(cases) - failed} passed, {failed} failed", flush=True)
     return 1 if failed else 0
