@@ -213,8 +213,6 @@ def a_quota_refuses_one_tenant(home):
 
 
 def a_full_disk_refuses_until_there_is_room(home):
-    if os.geteuid() != 0:
-        return
     folder = home / "m-writer" / "events"
     folder.parent.mkdir(mode=0o700)
     folder.mkdir(mode=0o700)
@@ -293,4 +291,7 @@ if __name__ == "__main__":
              a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
              the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,
              up_has_a_stream_and_each_event_is_a_trace]
+    if os.geteuid() != 0:
+        print("skipped a_full_disk_refuses_until_there_is_room: it needs the right to mount")
+        cases.remove(a_full_disk_refuses_until_there_is_room)
     sys.exit(cli.main([case for case in cases if case.__name__ in sys.argv[1:] or not sys.argv[1:]]))
