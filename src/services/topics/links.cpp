@@ -32,7 +32,7 @@ void Links::close(LinkId id) {
     const auto link = links_.extract(id);
     if (link.empty()) return;
     buffered_ -= link.mapped().buffered;
-    if (link.mapped().twin) orphans_.push_back(*link.mapped().twin);
+    if (link.mapped().other_end) orphans_.push_back(*link.mapped().other_end);
     if (!link.mapped().is_local) port_.close(id);
 }
 
@@ -58,8 +58,8 @@ base::Result<std::optional<wire::LogFrame>> Links::next(LinkId id) {
     Link& link = links_.at(id);
     auto frame = link.in.next();
     if (!frame || *frame || link.unconsumed == 0) return frame;
-    if (link.twin)
-        unflushed_.insert(*link.twin);
+    if (link.other_end)
+        unflushed_.insert(*link.other_end);
     else
         port_.consume(id, link.unconsumed);
     link.unconsumed = 0;
@@ -113,11 +113,11 @@ void Links::flush() {
 }
 
 bool Links::join(LinkId id) {
-    const auto twin = accept(self_);
-    if (!twin) return false;
-    links_.at(*twin).is_local = true;
-    links_.at(*twin).twin = id;
-    links_.at(id).twin = twin;
+    const auto other_end = accept(self_);
+    if (!other_end) return false;
+    links_.at(*other_end).is_local = true;
+    links_.at(*other_end).other_end = id;
+    links_.at(id).other_end = other_end;
     on_opened(id);
     return true;
 }
@@ -126,15 +126,15 @@ void Links::flush(LinkId id) {
     const auto found = links_.find(id);
     if (found == links_.end() || found->second.out.empty()) return;
     Link& link = found->second;
-    if (link.is_local && !link.twin && !join(id)) return on_closed(id, {"this node has too many readers"});
+    if (link.is_local && !link.other_end && !join(id)) return on_closed(id, {"this node has too many readers"});
     const base::ByteView rest = base::ByteView(link.out).subspan(link.written);
     const std::size_t before = link.written;
     if (!link.is_local) {
         link.written += link.is_open ? port_.write(id, rest) : 0;
-    } else if (const auto twin = links_.find(*link.twin);
-               twin != links_.end() && twin->second.unconsumed < kLocalWindowBytes) {
+    } else if (const auto other_end = links_.find(*link.other_end);
+               other_end != links_.end() && other_end->second.unconsumed < kLocalWindowBytes) {
         link.written += rest.size();
-        on_data(twin->first, rest);
+        on_data(other_end->first, rest);
     }
     if (link.out.size() > kUnwrittenMax) return abort(id, {"it does not read"});
     if (link.written > before) link.moved_at = port_.now();

@@ -80,7 +80,7 @@ private:
         wire::LogFrameReader in;
         bool is_open = false;
         bool is_local = false;
-        std::optional<LinkId> twin{};  // Of a local one, once it is open.
+        std::optional<LinkId> other_end{};  // Of a local one, once it is open.
         base::TimePoint opened_at{};
         std::size_t unconsumed = 0;
         base::Bytes out{};
@@ -98,7 +98,7 @@ private:
     Acceptor& acceptor_;
     std::map<LinkId, Link> links_;
     std::set<LinkId> unflushed_;
-    std::deque<LinkId> orphans_;  // Their twins were closed.
+    std::deque<LinkId> orphans_;  // Their other ends were closed.
     std::size_t buffered_ = 0;
     std::uint64_t last_ = 0;
 };
