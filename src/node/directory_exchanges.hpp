@@ -72,6 +72,7 @@ public:
 
     // This node is fetching its first directory.
     [[nodiscard]] bool is_fetching() const { return fetching() != open_.end(); }
+    [[nodiscard]] bool has_exchanged() const { return has_exchanged_; }
     [[nodiscard]] std::size_t size() const { return open_.size(); }
     [[nodiscard]] const DirectoryExchangeCounters& counters() const { return counters_; }
 

@@ -50,6 +50,8 @@ public:
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
     // Valid until the end of the present step.
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
+    // It has seeds, or members from before a restart, and has not fetched the directory from any of them yet.
+    [[nodiscard]] virtual bool is_joining() const = 0;
     // The names of the application's services, for this node's digest. They pass wire::check_services().
     virtual void offer(std::vector<std::string> services) = 0;
     // Which event logs this node has, for the same.

@@ -170,6 +170,7 @@ public:
         book_.learn(addr.id, addr.addrs, source, now_);
     }
     [[nodiscard]] const std::vector<base::EndpointId>& mesh_neighbors() const override;
+    [[nodiscard]] bool is_joining() const override;
     void offer(std::vector<std::string> services) override {
         mesh_->directory.set_services(std::move(services), now_, work_.directory);
     }

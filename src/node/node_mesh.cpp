@@ -357,6 +357,12 @@ const std::vector<base::EndpointId>& Node::mesh_neighbors() const {
     return topic == nullptr ? kNone : topic->membership().active();
 }
 
+bool Node::is_joining() const {
+    if (!mesh_ || mesh_->exchanges.has_exchanged()) return false;
+    const auto is_other = [this](const wire::EndpointAddr& seed) { return seed.id != self_; };
+    return !mesh_->config.known.members.empty() || std::ranges::any_of(mesh_->config.seeds, is_other);
+}
+
 bool Node::is_mesh_neighbor(const base::EndpointId& peer) const {
     return std::ranges::find(mesh_neighbors(), peer) != mesh_neighbors().end();
 }

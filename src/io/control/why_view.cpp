@@ -257,6 +257,7 @@ std::string obstacle_text(const Host& host, const stack::Why& why) {
 std::string why_not_reached(const Host& host, const std::string& name) {
     const stack::Why why = host.stack().why(name, host.now());
     const std::string ending = shorter_ending_of(host, why);
+    if (!why.id && host.stack().node().is_joining()) return "this node has not joined its mesh: no seed has answered";
     return ending.empty() ? obstacle_text(host, why) : ending;
 }
 

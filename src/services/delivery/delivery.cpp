@@ -128,6 +128,9 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
 
 void Delivery::resolve(const delivery::Resolve& asked) {
     const auto resolved = [this, asked](delivery::Resolution found) {
+        using enum delivery::ResolveFailure;
+        const bool is_unknown = !found && (found.error() == no_such_node || found.error() == unknown_mesh);
+        if (is_unknown && kernel_.is_joining()) found = tl::unexpected(unreachable);  // It is tried again.
         mesh_.outbox().on_resolved(asked.query,
                                    mesh_.pinned(std::string(wire::split_service(asked.name).node), std::move(found)),
                                    kernel_.now(), outbox_wants_);
