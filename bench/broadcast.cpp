@@ -37,7 +37,7 @@ struct Round {
 class Listener final : public TopicListener {
 public:
     Listener(Round& round, std::size_t index) : round_(round), index_(index) {}
-    void on_received(const std::string&, std::span<const std::uint8_t> content, const std::string&) override {
+    void on_received(std::string_view, std::span<const std::uint8_t> content, std::string_view) override {
         std::uint64_t number = 0;
         if (content.size() != kMessageBytes) return;
         std::memcpy(&number, content.data(), sizeof number);
@@ -45,8 +45,8 @@ public:
         round_.at[index_].store(wall_now());
         round_.arrived.fetch_add(1);
     }
-    void on_neighbor_up(const std::string&, const std::string&) override { neighbors.fetch_add(1); }
-    void on_neighbor_down(const std::string&, const std::string&) override { neighbors.fetch_sub(1); }
+    void on_neighbor_up(std::string_view, std::string_view) override { neighbors.fetch_add(1); }
+    void on_neighbor_down(std::string_view, std::string_view) override { neighbors.fetch_sub(1); }
     std::atomic<int> neighbors{0};
 
 private:

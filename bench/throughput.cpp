@@ -29,7 +29,7 @@ public:
 
 class Sender final : public Protocol {
 public:
-    void on_connected(Connection connection, const std::string&, bool) override {
+    void on_connected(Connection connection, std::string_view, bool) override {
         const auto stream = connection.endpoint->open_unidirectional(connection);
         if (!stream) return;
         stream_ = *stream;

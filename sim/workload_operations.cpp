@@ -15,7 +15,7 @@ constexpr std::array kOperations{
     Operation{"submit", 40, operation::submit, "Delivery::submit Node::send Node::request"},
     Operation{"open_stream", 8, operation::open_stream, "Carriers::write Carriers::consume Node::open_stream"},
     Operation{"reset_stream", 2, operation::reset_stream, "Carriers::reset"},
-    Operation{"cancel", 3, operation::cancel, "Delivery::cancel"},
+    Operation{"cancel", 3, operation::cancel, "Delivery::cancel Node::cancel"},
     Operation{"serve", 3, operation::serve, "Delivery::serve Delivery::answer Node::serve Node::serve_streams"},
     Operation{"stop_serving", 2, operation::stop_serving, "Delivery::stop_serving"},
     Operation{

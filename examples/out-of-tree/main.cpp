@@ -28,7 +28,7 @@ class Greeter : public grapevine::Protocol {
 public:
     explicit Greeter(grapevine::Loop& loop) : loop_(loop) {}
 
-    void on_connected(grapevine::Connection connection, const std::string&, bool) override {
+    void on_connected(grapevine::Connection connection, std::string_view, bool) override {
         const auto stream = connection.endpoint->open_bidirectional(connection);
         if (stream) static_cast<void>(connection.endpoint->write(*stream, bytes_of("hello, grapevine"), true));
     }

@@ -1,48 +1,30 @@
-// A node that writes to the brokers of another mesh, and says how that goes:
+// A node with all flags, variables and signals of `grapevine node`, which writes to a broker once a second:
 //   writer --mesh mesh1 --seed TICKET
-// $WRITER_TO is the name (mesh2.broker), $WRITER_RATE the messages a second (1000).
 
+#include <array>
 #include <chrono>
-#include <cstdio>
-#include <cstdlib>
-#include <memory>
-#include <string>
+#include <cstdint>
+#include <iostream>
 
 #include <grapevine/grapevine.hpp>
 
 namespace {
 
-std::string variable(const char* name, const char* fallback) {
-    const char* value = std::getenv(name);
-    return value != nullptr ? value : fallback;
-}
-
-double milliseconds(std::chrono::nanoseconds time) {
-    return std::chrono::duration<double, std::milli>(time).count();
-}
-
-void show(const grapevine::ProducerReport& report) {
-    const auto acknowledged = report.count(grapevine::Delivery::Ending::acknowledged);
-    std::fprintf(stderr, "%.0f/s  p50 %.2f ms  p99 %.2f ms  %llu of %llu acknowledged, %llu under way\n",
-                 report.acknowledged_per_s, milliseconds(report.interval.p50), milliseconds(report.interval.p99),
-                 static_cast<unsigned long long>(acknowledged), static_cast<unsigned long long>(report.submitted),
-                 static_cast<unsigned long long>(report.unanswered));
+void keep_writing(grapevine::Node& node) {
+    constexpr std::array<std::uint8_t, 2> kPayload{'h', 'i'};
+    const auto sent = node.send("mesh1.broker", kPayload, {}, [](const grapevine::Delivery& delivery) {
+        std::cerr << to_text(delivery.ending) << '\n';
+    });
+    if (!sent) std::cerr << sent.error().message << '\n';
+    node.loop().after(std::chrono::seconds(1), [&node] { keep_writing(node); });
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-    std::unique_ptr<grapevine::Producer> producer;
-    grapevine::NodePreset preset;
-    preset.type = "writer";
-    preset.on_start = [&producer](grapevine::Node& node) -> grapevine::Status {
-        grapevine::ProducerOptions options;
-        options.name = variable("WRITER_TO", "mesh2.broker");
-        options.rate = static_cast<std::uint32_t>(std::strtoul(variable("WRITER_RATE", "1000").c_str(), nullptr, 10));
-        auto started = grapevine::Producer::start(node, options, show, show);
-        if (!started) return tl::unexpected(started.error());
-        producer = std::move(*started);
-        return {};
+    const auto begin = [](grapevine::Node& node) {
+        keep_writing(node);
+        return grapevine::Status();
     };
-    return grapevine::node_main(preset, argc, argv);
+    return grapevine::node_main({.type = "writer", .on_start = begin}, argc, argv);
 }

@@ -56,7 +56,7 @@ struct Closing {
 class Protocol {
 public:
     virtual ~Protocol() = default;
-    virtual void on_connected(Connection, const std::string& peer_id, bool incoming);
+    virtual void on_connected(Connection, std::string_view peer_id, bool incoming);
     virtual void on_stream(Stream);                                              ///< The peer opened it.
     virtual void on_data(Stream, std::span<const std::uint8_t> data, bool fin);  ///< Consumed when this returns.
     virtual void on_writable(Stream);                   ///< After write() took less than given.
@@ -70,15 +70,14 @@ public:
 class TopicListener {
 public:
     virtual ~TopicListener() = default;
-    virtual void on_received(const std::string& topic, std::span<const std::uint8_t> content,
-                             const std::string& from_id);
-    virtual void on_neighbor_up(const std::string& topic, const std::string& peer_id);
-    virtual void on_neighbor_down(const std::string& topic, const std::string& peer_id);
-    virtual void on_room(const std::string& topic);  ///< After broadcast() was refused as `exhausted`.
+    virtual void on_received(std::string_view topic, std::span<const std::uint8_t> content, std::string_view from_id);
+    virtual void on_neighbor_up(std::string_view topic, std::string_view peer_id);
+    virtual void on_neighbor_down(std::string_view topic, std::string_view peer_id);
+    virtual void on_room(std::string_view topic);  ///< After broadcast() was refused as `exhausted`.
     /// The neighbour takes so little that the others no longer wait for it: it may miss messages.
-    virtual void on_neighbor_behind(const std::string& topic, const std::string& peer_id);
+    virtual void on_neighbor_behind(std::string_view topic, std::string_view peer_id);
     /// A neighbour that was behind takes everything again, or is gone; so many messages did not reach it from here.
-    virtual void on_neighbor_missed(const std::string& topic, const std::string& peer_id, std::uint64_t messages);
+    virtual void on_neighbor_missed(std::string_view topic, std::string_view peer_id, std::uint64_t messages);
 };
 
 struct EndpointOptions {

@@ -26,6 +26,7 @@ class Runtime;
 
 class Loop {
 public:
+    /// Throws std::runtime_error if the process has no descriptors left.
     Loop();
     ~Loop();
     Loop(const Loop&) = delete;

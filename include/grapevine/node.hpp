@@ -226,6 +226,8 @@ struct DeliveryOptions {
         lane  ///< In order with the other ordered messages of this node to the same name.
     };
     Ordering ordering = Ordering::none;
+    /// A W3C trace context, "00-<32 hex>-<16 hex>-01", whose trace the message continues. Empty: it may begin one.
+    std::string traceparent{};
 };
 
 /// With its sender's id, it names a message for ever.
@@ -272,6 +274,7 @@ struct Incoming {
     std::chrono::nanoseconds time_left{0};
     MessageId message{};  ///< As its sender's Delivery names it.
     Caller caller{};
+    std::string traceparent{};  ///< The W3C trace context that came with it; may be empty.
 };
 /// What a handler says of a message; `done` carries the reply to a request, the others a text for the sender.
 struct Answer {
@@ -306,12 +309,12 @@ class NodeStart;
 class NodeHandle {
 public:
     /// As Node::send() and Node::request(); what they would refuse comes as the error.
-    Status send(std::string name, std::vector<std::uint8_t> payload, DeliveryOptions options,
+    Status send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                 std::function<void(Result<Delivery>)> done) const;
-    Status request(std::string name, std::vector<std::uint8_t> payload, DeliveryOptions options,
+    Status request(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                    std::function<void(Result<Delivery>)> done) const;
     /// As Node::publish(); `done` is called when the event is stored, or with any error, also `busy`.
-    Status publish(std::string topic, std::vector<std::uint8_t> payload, PublishOptions options,
+    Status publish(std::string_view topic, std::span<const std::uint8_t> payload, const PublishOptions& options,
                    std::function<void(Result<Position>)> done) const;
     /// For everything else: runs `work` on the loop's thread, where it may use the node as it likes.
     Status post(std::function<void(Node&)> work) const;
@@ -377,18 +380,21 @@ public:
     /// Delivers up to 16 MiB (over 60 KiB on a stream of its own) to a node ("mesh1.broker.239dc9"), to any of a type
     /// ("mesh1.broker"), or to an id. `done` is called exactly once, with how it ended. Errors, of which nothing else
     /// comes: exhausted (too much waits; try again when something has ended) and invalid (name, size, deadline).
-    Status send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
-                std::function<void(const Delivery&)> done);
+    Result<MessageId> send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
+                           std::function<void(const Delivery&)> done);
     /// The same with a reply of up to 60 KiB.
-    Status request(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
-                   std::function<void(const Delivery&)> done);
+    Result<MessageId> request(std::string_view name, std::span<const std::uint8_t> payload,
+                              const DeliveryOptions& options, std::function<void(const Delivery&)> done);
+    /// Ends a message, or the opening of a stream, as `cancelled`, unless it has ended. It is not sent or repeated any
+    /// more; Delivery::handled says whether a handler may see it all the same.
+    void cancel(const MessageId& message);
     /// Handles what is addressed by this very name; with the empty name, everything else. Without any handler messages
-    /// are refused. A handler that throws has failed the message.
+    /// are refused. A handler that throws has failed the message. An empty handler removes the present one.
     ///
     /// A name such as "/pg" offers the service `pg` ([a-z0-9][a-z0-9-]{0,62}; 256 characters for all of a node's). The
     /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other
     /// handler. Everybody who can send to this node can call it: check Incoming::caller.
-    Status serve(const std::string& name, Handler handler, const ServiceOptions& options = {});
+    Status serve(std::string_view name, Handler handler, const ServiceOptions& options = {});
 
     /// Appends an event of up to 16 MiB to this node's log of its tenant (events.hpp). The position says that it
     /// is accepted, and subscribers may get it at once. `stored`, if given, is called once: when the event is synced to
@@ -417,10 +423,11 @@ public:
     /// the listener hears of the stream until it ends, or with how it failed, and then the listener is gone. The
     /// deadline is that of opening; an open stream has no timeout but NodeOptions::stream_outage. At most 8,192
     /// streams of one node, and 16,384 of all, are open at a node; further ones wait until their deadline.
-    Status open_stream(std::string_view name, std::chrono::milliseconds deadline,
-                       std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
-    /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" is as for serve().
-    Status serve_streams(const std::string& name, StreamHandler handler);
+    Result<MessageId> open_stream(std::string_view name, std::chrono::milliseconds deadline,
+                                  std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
+    /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" and an empty
+    /// handler are as for serve().
+    Status serve_streams(std::string_view name, StreamHandler handler);
     /// Replaces NodeOptions::forwarding. Open connections go on if the new rules permit them. After an invalid rule,
     /// nothing has changed. After the error of an address that cannot be listened at, all other rules hold.
     Status set_forwarding(const ForwardingOptions& options);

@@ -25,7 +25,7 @@ static_assert(static_cast<int>(quic::EarlyData::rejected) == static_cast<int>(Ea
 
 }  // namespace
 
-void Protocol::on_connected(Connection, const std::string&, bool) {}
+void Protocol::on_connected(Connection, std::string_view, bool) {}
 void Protocol::on_stream(Stream) {}
 void Protocol::on_data(Stream, std::span<const std::uint8_t>, bool) {}
 void Protocol::on_writable(Stream) {}
@@ -34,12 +34,12 @@ void Protocol::on_streams_available(Connection) {}
 void Protocol::on_datagram(Connection, std::span<const std::uint8_t>) {}
 void Protocol::on_closed(Connection, const Closing&) {}
 
-void TopicListener::on_received(const std::string&, std::span<const std::uint8_t>, const std::string&) {}
-void TopicListener::on_neighbor_up(const std::string&, const std::string&) {}
-void TopicListener::on_neighbor_down(const std::string&, const std::string&) {}
-void TopicListener::on_room(const std::string&) {}
-void TopicListener::on_neighbor_behind(const std::string&, const std::string&) {}
-void TopicListener::on_neighbor_missed(const std::string&, const std::string&, std::uint64_t) {}
+void TopicListener::on_received(std::string_view, std::span<const std::uint8_t>, std::string_view) {}
+void TopicListener::on_neighbor_up(std::string_view, std::string_view) {}
+void TopicListener::on_neighbor_down(std::string_view, std::string_view) {}
+void TopicListener::on_room(std::string_view) {}
+void TopicListener::on_neighbor_behind(std::string_view, std::string_view) {}
+void TopicListener::on_neighbor_missed(std::string_view, std::string_view, std::uint64_t) {}
 
 Result<std::unique_ptr<Endpoint>> Endpoint::create(Loop& loop, const EndpointOptions& options) {
     io::HostConfig config;

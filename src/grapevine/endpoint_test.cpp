@@ -48,7 +48,7 @@ TEST(EndpointOptions, AnAlpnThatCannotBeServedIsNamed) {
 // Counts; a server ends its side of each stream, a client closes when that has come.
 struct Recorder final : Protocol {
     explicit Recorder(Endpoint& own) : endpoint(own) {}
-    void on_connected(Connection connection, const std::string& peer, bool) override {
+    void on_connected(Connection connection, std::string_view peer, bool) override {
         ++connected;
         peer_id = peer;
         state = endpoint.state(connection);

@@ -8,6 +8,7 @@
 
 #include <grapevine/grapevine.hpp>
 
+#include "base/bytes.hpp"
 #include "grapevine/node_testing.hpp"
 
 namespace grapevine {
@@ -63,7 +64,7 @@ TEST_F(NodeTopics, ABusyLogSaysWhenToGoOn) {
 TEST_F(NodeTopics, AnotherThreadPublishesThroughAHandle) {
     std::optional<Result<Position>> stored;
     std::thread other([&, handle = writer_->handle()] {
-        EXPECT_TRUE(handle.publish("acme/x", {1}, {}, [&](Result<Position> position) {
+        EXPECT_TRUE(handle.publish("acme/x", base::as_bytes("x"), {}, [&](Result<Position> position) {
             stored = std::move(position);
             loop_.stop();
         }));

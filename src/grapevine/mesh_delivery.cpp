@@ -35,14 +35,22 @@ Answer MeshPart::failure_of(const std::string& thrown) {
     return {Answer::Disposition::failed, {text.begin(), text.end()}};
 }
 
-Status MeshPart::submit(delivery::Submission submission, DeliveryDone done, std::unique_ptr<StreamListener> listener) {
+Result<MessageId> MeshPart::submit(delivery::Submission submission, DeliveryDone done,
+                                   std::unique_ptr<StreamListener> listener) {
     const std::string name = submission.target.name;
     const auto id = host_.stack().services()->delivery.submit(std::move(submission), host_.now());
     host_.touch();
     if (!id) return tl::unexpected(lift(io::delivery_error(id.error(), name)));
     incarnation_ = id->incarnation;
     deliveries_.emplace(id->sequence, Submitted{std::move(done), std::move(listener)});
-    return {};
+    return MessageId{id->incarnation.value, id->sequence.value};
+}
+
+void MeshPart::cancel(const MessageId& message) {
+    const delivery::MessageSequence sequence{message.sequence};
+    if (message.incarnation != incarnation_.value || !deliveries_.contains(sequence)) return;
+    host_.stack().services()->delivery.cancel(sequence, host_.now());
+    host_.touch();
 }
 
 void MeshPart::finish_delivery(delivery::Finished& finished) {
@@ -62,6 +70,10 @@ void MeshPart::finish_delivery(delivery::Finished& finished) {
 }
 
 Status MeshPart::serve(const std::string& name, Handler handler, const ServiceOptions& options) {
+    if (!handler) {
+        if (handlers_.erase(name) > 0) stop_serving_if_unused(name);
+        return {};
+    }
     if (options.concurrency == 0)
         return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) + "': none at once"});
     delivery::Service service;
@@ -89,6 +101,12 @@ Status MeshPart::serve(const std::string& name, const delivery::Service& service
     if (host_.stack().services()->delivery.serve(name, service, host_.now()) == base::Admitted::no)
         return tl::unexpected(Error{Error::Code::exhausted, "serve '" + base::printable(name) + "': too many names"});
     return {};
+}
+
+void MeshPart::stop_serving_if_unused(const std::string& name) {
+    if (handlers_.contains(name) || stream_handlers_.contains(name)) return;
+    host_.stack().services()->delivery.stop_serving(name, host_.now());
+    host_.touch();
 }
 
 delivery::Answered MeshPart::answer(delivery::HandleId handle, Answer given) {
@@ -122,6 +140,7 @@ void MeshPart::handle(delivery::Handle& message) {
     incoming.payload = std::move(message.payload);
     incoming.time_left = message.time_left;
     incoming.message = {message.message.incarnation.value, message.message.sequence.value};
+    if (message.context.is_valid()) incoming.traceparent = message.context.traceparent();
     const Handler chosen = handler->second;  // It may serve another one meanwhile.
     if (const auto thrown = run_user_code(host_.runtime(), "a handler", [&] { chosen(incoming, answer); }))
         answer(failure_of(*thrown));

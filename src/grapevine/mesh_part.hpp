@@ -12,13 +12,13 @@
 #include <vector>
 
 #include <grapevine/node.hpp>
-#include <grapevine/producer.hpp>
 
 #include "grapevine/admission_health.hpp"
 #include "grapevine/endpoint_impl.hpp"
 #include "grapevine/network_memory.hpp"
 #include "grapevine/node_admission.hpp"
 #include "grapevine/node_gate.hpp"
+#include "grapevine/producer.hpp"
 #include "grapevine/user_code.hpp"
 #include "io/control/node_control.hpp"
 #include "io/control/node_registry.hpp"
@@ -75,7 +75,9 @@ public:
     // mesh_delivery.cpp
     using DeliveryDone = std::function<void(const Delivery&)>;
     // `listener` is of a stream: it hears of it once the message is acknowledged.
-    Status submit(delivery::Submission submission, DeliveryDone done, std::unique_ptr<StreamListener> listener = {});
+    Result<MessageId> submit(delivery::Submission submission, DeliveryDone done,
+                             std::unique_ptr<StreamListener> listener = {});
+    void cancel(const MessageId& message);
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options);
 
     // mesh_events.cpp
@@ -108,6 +110,7 @@ private:
     void finish_delivery(delivery::Finished& finished);
     void handle(delivery::Handle& handle);
     Status serve(const std::string& name, const delivery::Service& service);
+    void stop_serving_if_unused(const std::string& name);
     delivery::Answered answer(delivery::HandleId handle, Answer given);
     [[nodiscard]] Caller caller_of(const base::EndpointId& peer);
     // What a message's sender is told of an exception.

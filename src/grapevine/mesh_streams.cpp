@@ -133,6 +133,10 @@ void MeshPart::open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListe
 }
 
 Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
+    if (!handler) {
+        if (stream_handlers_.erase(name) > 0) stop_serving_if_unused(name);
+        return {};
+    }
     if (!handlers_.contains(name)) {  // Else its messages' bounds are the name's.
         if (auto status = serve(name, delivery::Service{}); !status) return status;
     }

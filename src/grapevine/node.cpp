@@ -59,14 +59,18 @@ static_assert(static_cast<int>(delivery::Repetition::idempotent) ==
               static_cast<int>(DeliveryOptions::Repetition::idempotent));
 static_assert(static_cast<int>(delivery::Ordering::lane) == static_cast<int>(DeliveryOptions::Ordering::lane));
 
-delivery::Submission to_submission(std::string_view name, delivery::MessageKind kind,
-                                   std::span<const std::uint8_t> payload, const DeliveryOptions& options) {
+Result<delivery::Submission> to_submission(std::string_view name, delivery::MessageKind kind,
+                                           std::span<const std::uint8_t> payload, const DeliveryOptions& options) {
     delivery::Submission submission;
     submission.target.name = std::string(name);
     submission.kind = kind;
     submission.payload.assign(payload.begin(), payload.end());
     submission.options = {options.deadline, static_cast<delivery::Repetition>(options.repetition),
                           static_cast<delivery::Ordering>(options.ordering)};
+    if (options.traceparent.empty()) return submission;
+    const auto context = base::TraceContext::parse(options.traceparent);
+    if (!context) return tl::unexpected(lift(context.error()));
+    submission.context = *context;
     return submission;
 }
 
@@ -153,30 +157,38 @@ Status Node::revoke(std::string_view list) {
     return impl().touched(io::take_revocations(impl().host(), mesh_of(impl()).mesh(), *parsed));
 }
 
-Status Node::send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
-                  std::function<void(const Delivery&)> done) {
-    return mesh_of(impl()).submit(to_submission(name, delivery::MessageKind::send, payload, options), std::move(done));
+Result<MessageId> Node::send(std::string_view name, std::span<const std::uint8_t> payload,
+                             const DeliveryOptions& options, std::function<void(const Delivery&)> done) {
+    auto submission = to_submission(name, delivery::MessageKind::send, payload, options);
+    if (!submission) return tl::unexpected(submission.error());
+    return mesh_of(impl()).submit(std::move(*submission), std::move(done));
 }
 
-Status Node::request(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
-                     std::function<void(const Delivery&)> done) {
-    return mesh_of(impl()).submit(to_submission(name, delivery::MessageKind::request, payload, options),
-                                  std::move(done));
+Result<MessageId> Node::request(std::string_view name, std::span<const std::uint8_t> payload,
+                                const DeliveryOptions& options, std::function<void(const Delivery&)> done) {
+    auto submission = to_submission(name, delivery::MessageKind::request, payload, options);
+    if (!submission) return tl::unexpected(submission.error());
+    return mesh_of(impl()).submit(std::move(*submission), std::move(done));
 }
 
-Status Node::serve(const std::string& name, Handler handler, const ServiceOptions& options) {
-    return mesh_of(impl()).serve(name, std::move(handler), options);
+void Node::cancel(const MessageId& message) {
+    mesh_of(impl()).cancel(message);
+}
+
+Status Node::serve(std::string_view name, Handler handler, const ServiceOptions& options) {
+    return mesh_of(impl()).serve(std::string(name), std::move(handler), options);
 }
 
 void Node::on_publish_room(std::function<void()> listener) {
     mesh_of(impl()).listeners().on_publish_room = std::move(listener);
 }
 
-Status Node::open_stream(std::string_view name, std::chrono::milliseconds deadline,
-                         std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done) {
+Result<MessageId> Node::open_stream(std::string_view name, std::chrono::milliseconds deadline,
+                                    std::unique_ptr<StreamListener> listener,
+                                    std::function<void(const Delivery&)> done) {
     DeliveryOptions options;
     options.deadline = deadline;
-    return mesh_of(impl()).submit(to_submission(name, delivery::MessageKind::stream, {}, options), std::move(done),
+    return mesh_of(impl()).submit(*to_submission(name, delivery::MessageKind::stream, {}, options), std::move(done),
                                   std::move(listener));
 }
 
@@ -184,8 +196,8 @@ Status Node::set_forwarding(const ForwardingOptions& options) {
     return impl().touched(mesh_of(impl()).set_forwarding(options));
 }
 
-Status Node::serve_streams(const std::string& name, StreamHandler handler) {
-    return mesh_of(impl()).serve_streams(name, std::move(handler));
+Status Node::serve_streams(std::string_view name, StreamHandler handler) {
+    return mesh_of(impl()).serve_streams(std::string(name), std::move(handler));
 }
 
 }  // namespace grapevine

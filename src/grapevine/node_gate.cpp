@@ -53,33 +53,34 @@ namespace {
 using Done = std::function<void(Result<Delivery>)>;
 
 // `submit` is Node::send or Node::request.
-std::function<void(Node&)> submission(decltype(&Node::send) submit, std::string name, std::vector<std::uint8_t> payload,
-                                      DeliveryOptions options, Done done) {
-    return [=, name = std::move(name), payload = std::move(payload), done = std::move(done)](Node& node) {
+std::function<void(Node&)> submission(decltype(&Node::send) submit, std::string_view name, base::ByteView payload,
+                                      const DeliveryOptions& options, Done done) {
+    return [=, name = std::string(name), payload = base::Bytes(payload.begin(), payload.end()),
+            done = std::move(done)](Node& node) {
         const auto ended = [done](const Delivery& delivery) {
             if (done) done(delivery);
         };
-        const Status submitted = (node.*submit)(name, payload, options, ended);
+        const auto submitted = (node.*submit)(name, payload, options, ended);
         if (!submitted && done) done(tl::unexpected(submitted.error()));
     };
 }
 
 }  // namespace
 
-Status NodeHandle::send(std::string name, std::vector<std::uint8_t> payload, DeliveryOptions options,
+Status NodeHandle::send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                         std::function<void(Result<Delivery>)> done) const {
-    return post(submission(&Node::send, std::move(name), std::move(payload), options, std::move(done)));
+    return post(submission(&Node::send, name, payload, options, std::move(done)));
 }
 
-Status NodeHandle::request(std::string name, std::vector<std::uint8_t> payload, DeliveryOptions options,
+Status NodeHandle::request(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                            std::function<void(Result<Delivery>)> done) const {
-    return post(submission(&Node::request, std::move(name), std::move(payload), options, std::move(done)));
+    return post(submission(&Node::request, name, payload, options, std::move(done)));
 }
 
 // The position is known only after the callback has been given away, and before it is called.
-Status NodeHandle::publish(std::string topic, std::vector<std::uint8_t> payload, PublishOptions options,
+Status NodeHandle::publish(std::string_view topic, std::span<const std::uint8_t> payload, const PublishOptions& options,
                            std::function<void(Result<Position>)> done) const {
-    return post([topic = std::move(topic), payload = std::move(payload), options = std::move(options),
+    return post([topic = std::string(topic), payload = base::Bytes(payload.begin(), payload.end()), options,
                  done = std::move(done)](Node& node) {
         const auto position = std::make_shared<Position>();  // Owned by this call and by the callback.
         const auto accepted = node.publish(topic, payload, options, [position, done](const Status& stored) {

@@ -1,6 +1,6 @@
 #pragma once
 
-// Computes when each message of a constant rate is due (<grapevine/producer.hpp>). Rounding errors do not accumulate.
+// Computes when each message of a constant rate is due (producer.hpp). Rounding errors do not accumulate.
 
 #include <chrono>
 #include <cstdint>

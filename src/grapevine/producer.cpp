@@ -1,4 +1,4 @@
-#include <grapevine/producer.hpp>
+#include "grapevine/producer.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -157,9 +157,9 @@ private:
         const auto done = [weak = std::weak_ptr<Impl*>(self_), intended](const Delivery& outcome) {
             if (const auto self = weak.lock()) (*self)->on_outcome(outcome, intended);
         };
-        const Status taken = options_.kind == ProducerOptions::Kind::request
-                                 ? node_.request(options_.name, payload_, options_.delivery, done)
-                                 : node_.send(options_.name, payload_, options_.delivery, done);
+        const auto taken = options_.kind == ProducerOptions::Kind::request
+                               ? node_.request(options_.name, payload_, options_.delivery, done)
+                               : node_.send(options_.name, payload_, options_.delivery, done);
         if (taken) {
             ++submitted_;
             ++unanswered_;

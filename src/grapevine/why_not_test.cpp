@@ -37,5 +37,23 @@ TEST(NodeWhyNot, TellsThatANodeHasLeft) {
     EXPECT_EQ((*gateway)->why_not("mesh1.brokr"), "");
 }
 
+TEST(NodeWhyNot, ANodeThatHasNotJoinedCannotSayThatThereIsNoSuchNode) {
+    Loop loop;
+    const std::string gone = (*Node::start(loop, options("broker")))->ticket();
+    auto node = Node::start(loop, options("gateway", {gone}));
+    ASSERT_TRUE(node) << node.error().message;
+    std::vector<Delivery::Ending> endings;
+    const auto note = [&](const Delivery& delivery) {
+        endings.push_back(delivery.ending);
+        if (endings.size() == 2) loop.stop();
+    };
+    const auto unwanted = (*node)->send("mesh1.broker", {}, {}, note);
+    ASSERT_TRUE((*node)->send("mesh1.broker", {}, {.deadline = std::chrono::milliseconds(100)}, note));
+    (*node)->cancel(*unwanted);
+    loop.run();
+    EXPECT_EQ(endings, (std::vector{Delivery::Ending::cancelled, Delivery::Ending::unreachable}));
+    EXPECT_TRUE((*node)->why_not("mesh1.broker").starts_with("this node has not joined"));
+}
+
 }  // namespace
 }  // namespace grapevine

@@ -28,7 +28,7 @@ constexpr std::size_t kContentMax = 4057;  // Largest content iroh-gossip delive
 constexpr std::size_t kOutputPendingMax =
     16 * 1024 * 1024;  // Events kept for a slow reader; more are dropped and said so.
 
-std::string neighbor_line(std::string_view event, const std::string& peer) {
+std::string neighbor_line(std::string_view event, std::string_view peer) {
     return cli::json_line({{"event", event}, {"peer", peer}});
 }
 
@@ -59,26 +59,26 @@ public:
     // Of the program: failed where input was left unsent.
     [[nodiscard]] int code() const { return code_; }
 
-    void on_received(const std::string&, std::span<const std::uint8_t> content, const std::string& from) override {
+    void on_received(std::string_view, std::span<const std::uint8_t> content, std::string_view from) override {
         emit(cli::json_line(
             {{"event", "received"}, {"content", cli::json_text(base::as_text(content))}, {"from", from}}));
     }
 
-    void on_neighbor_up(const std::string&, const std::string& peer) override {
+    void on_neighbor_up(std::string_view, std::string_view peer) override {
         emit(neighbor_line("neighbor_up", peer));
         if (neighbors_++ == 0 && input_) send_waiting();
     }
 
-    void on_neighbor_down(const std::string&, const std::string& peer) override {
+    void on_neighbor_down(std::string_view, std::string_view peer) override {
         emit(neighbor_line("neighbor_down", peer));
         if (neighbors_ > 0 && --neighbors_ == 0 && input_) input_->pause();
     }
 
-    void on_room(const std::string&) override { send_waiting(); }
-    void on_neighbor_behind(const std::string&, const std::string& peer) override {
+    void on_room(std::string_view) override { send_waiting(); }
+    void on_neighbor_behind(std::string_view, std::string_view peer) override {
         emit(neighbor_line("neighbor_behind", peer));
     }
-    void on_neighbor_missed(const std::string&, const std::string& peer, std::uint64_t messages) override {
+    void on_neighbor_missed(std::string_view, std::string_view peer, std::uint64_t messages) override {
         emit(cli::json_line({{"event", "neighbor_missed"}, {"peer", peer}, {"messages", messages}}));
     }
 

@@ -67,7 +67,7 @@ struct DistrustRequest {
     bool force = false;  // Also if members are put out by it.
 };
 
-// A load (include/grapevine/producer.hpp); absent members are its defaults, and it checks what they hold.
+// A load (src/grapevine/producer.hpp); absent members are its defaults, and it checks what they hold.
 struct ProduceRequest {
     std::string name;
     delivery::MessageKind kind = delivery::MessageKind::send;

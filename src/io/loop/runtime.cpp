@@ -6,6 +6,7 @@
 #include <ctime>
 #include <iterator>
 #include <map>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -20,7 +21,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
 
-#include "base/assert.hpp"
 #include "base/units.hpp"
 #include "io/files/fd.hpp"
 #include "io/loop/clock.hpp"
@@ -119,7 +119,7 @@ private:
 };
 
 Runtime::Impl::Impl() : timer_fd_(::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) {
-    GRAPEVINE_ASSERT(timer_fd_.valid(), "a process can have one timer");
+    if (!timer_fd_.valid()) throw std::system_error(errno, std::generic_category(), "the timer of a loop");
     timer_.emplace(context_.get_executor(), timer_fd_.get());
     library_fds_.adopt();
     wait_timer();

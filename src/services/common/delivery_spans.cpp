@@ -56,11 +56,12 @@ void DeliverySpans::end(std::map<Key, Named>& open, const Key& key, std::string_
 
 void DeliverySpans::submitting(delivery::Submission& submission, base::TimePoint now) {
     if (!wants(spans::kDeliver) || messages_.size() >= kOpenMax || !may_begin(now)) return;
-    submitting_ = Named{submission.target.name, recorder_->begin(spans::kDeliver)};
+    submitting_ =
+        Named{submission.target.name, recorder_->begin_remote(spans::kDeliver, submission.context, std::nullopt)};
     submitting_->span.set("name", submission.target.name)
         .set("kind", name_of(submission.kind))
         .set("size_bytes", static_cast<std::int64_t>(submission.payload.size()));
-    submission.context = recorder_->outgoing(submitting_->span);
+    if (const auto own = recorder_->outgoing(submitting_->span); own.is_valid()) submission.context = own;
 }
 
 void DeliverySpans::submitted(delivery::MessageSequence message) {
