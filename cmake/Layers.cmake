@@ -12,7 +12,8 @@ file(GLOB GRAPEVINE_SERVICES RELATIVE "${CMAKE_CURRENT_LIST_DIR}/../src/services
 list(TRANSFORM GRAPEVINE_SERVICES REPLACE "(.*)/CMakeLists.txt" "services_\\1")
 list(REMOVE_ITEM GRAPEVINE_SERVICES services_common)
 set(GRAPEVINE_LAYERS base telemetry otlp wire membership broadcast directory admission fabric delivery paths relay node
-    quic transport services_common ${GRAPEVINE_SERVICES} stack chaos sim io cli console grapevine node_types command tools)
+    quic transport services_common ${GRAPEVINE_SERVICES} stack chaos sim io cli console grapevine capi node_types command
+    tools)
 
 set(GRAPEVINE_ALLOWED_base)
 set(GRAPEVINE_ALLOWED_telemetry base)
@@ -50,6 +51,7 @@ set(GRAPEVINE_ALLOWED_console base wire telemetry otlp membership broadcast dire
 set(GRAPEVINE_ALLOWED_grapevine base wire telemetry otlp membership broadcast directory admission fabric delivery
     paths relay node quic stack io
     transport services cli)
+set(GRAPEVINE_ALLOWED_capi base wire telemetry io cli grapevine)
 set(GRAPEVINE_ALLOWED_node_types grapevine)
 # The program of every host: without chaos, sim and console.
 set(GRAPEVINE_ALLOWED_command base wire telemetry otlp membership broadcast directory admission fabric delivery paths

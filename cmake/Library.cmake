@@ -1,10 +1,10 @@
-# The installable library: every layer up to src/grapevine in one shared object that shows only the public headers'
+# The installable library: every layer up to src/capi in one shared object that shows only the public headers'
 # classes, with a CMake package, a pkg-config file and the headers.
 include(CMakePackageConfigHelpers)
 
 set(library_objects "")
 set(library_external "")
-set(library_layers ${GRAPEVINE_ALLOWED_grapevine} grapevine)
+set(library_layers ${GRAPEVINE_ALLOWED_grapevine} grapevine capi)
 list(REMOVE_ITEM library_layers services)
 list(APPEND library_layers services_common ${GRAPEVINE_SERVICES})
 foreach(layer IN LISTS library_layers)
@@ -40,12 +40,22 @@ target_compile_features(grapevine INTERFACE cxx_std_20)
 target_include_directories(grapevine INTERFACE
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 # The libraries compiled in, Boost.Asio and others, stay private: an application may bring its own version of them.
-target_link_options(grapevine PRIVATE -Wl,--exclude-libs,ALL
-    "-Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/grapevine.map")
-set_target_properties(grapevine PROPERTIES LINK_DEPENDS "${PROJECT_SOURCE_DIR}/packaging/grapevine.map")
+set(maps "${PROJECT_SOURCE_DIR}/packaging/grapevine.map" "${PROJECT_SOURCE_DIR}/packaging/grapevine-c.map")
+list(TRANSFORM maps PREPEND "-Wl,--version-script=" OUTPUT_VARIABLE map_options)
+target_link_options(grapevine PRIVATE -Wl,--exclude-libs,ALL ${map_options})
+set_target_properties(grapevine PROPERTIES LINK_DEPENDS "${maps}")
 if(NOT GRAPEVINE_SANITIZE)
     target_link_options(grapevine PRIVATE -Wl,--no-undefined)
 endif()
+# Its threads and its handlers of fork() and exit() must not outlive its code.
+target_link_options(grapevine PRIVATE -Wl,-z,nodelete)
+
+# For the wheel: only the C interface, with the C++ runtime inside. scripts/wheel builds it.
+add_library(grapevine_c SHARED EXCLUDE_FROM_ALL ${library_objects})
+set_target_properties(grapevine_c PROPERTIES LINKER_LANGUAGE CXX)
+target_link_libraries(grapevine_c PRIVATE grapevine_flags ${library_external})
+target_link_options(grapevine_c PRIVATE -static-libstdc++ -static-libgcc -Wl,--exclude-libs,ALL -Wl,-z,nodelete
+    "-Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/grapevine-c.map")
 
 set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/grapevine")
 configure_package_config_file(packaging/grapevine-config.cmake.in "${PROJECT_BINARY_DIR}/grapevine-config.cmake"
@@ -62,6 +72,7 @@ install(FILES "${PROJECT_BINARY_DIR}/grapevine-config.cmake" "${PROJECT_BINARY_D
 install(FILES "${PROJECT_BINARY_DIR}/grapevine.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT library)
 install(DIRECTORY include/grapevine DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT library
     FILES_MATCHING PATTERN "*.hpp")
+install(FILES include/grapevine.h DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT library)
 install(DIRECTORY scenarios DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
     FILES_MATCHING PATTERN "*.toml")
 install(DIRECTORY tests/nat_lab DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools

@@ -132,7 +132,7 @@ function(grapevine_fuzz_smoke target source)
         set(corpus "")
     endif()
     set(runs ${GRAPEVINE_FUZZ_SMOKE_RUNS})
-    if(stem STREQUAL "whole_node_fuzz")  # Each input makes handshakes.
+    if(stem MATCHES "^(whole_node|calls)_fuzz$")  # Each input makes handshakes.
         math(EXPR runs "${runs} / 10")
     endif()
     add_test(NAME ${target} COMMAND ${target} --runs ${runs} --seed 1 ${corpus}

@@ -27,13 +27,13 @@ README_LINES_MAX = 40
 
 CODE_FOLDERS = ('src', 'sim', 'include', 'tests', 'bench', 'examples', 'cmake', 'interop')
 SKIPPED_FOLDERS = {'.git', 'build', 'node_modules', 'target', '__pycache__', '.cache'}
-TEXT_SUFFIXES = {'.cpp', '.hpp', '.md', '.cmake', '.txt', '.json', '.toml', '.py', '.sh', '.rs', '.js', '.mjs', '.ts',
+TEXT_SUFFIXES = {'.cpp', '.hpp', '.c', '.h', '.md', '.cmake', '.txt', '.json', '.toml', '.py', '.sh', '.rs', '.js', '.mjs', '.ts',
                  '.in', '.yml', '.yaml', '.lock', ''}
 SANS_IO = {'base', 'wire', 'telemetry', 'membership', 'broadcast', 'directory', 'admission', 'fabric', 'delivery',
            'paths', 'relay', 'quic', 'node', 'transport', 'services', 'stack', 'sim', 'chaos'}
 PROGRAMS = {'node_types', 'command', 'tools'}
-OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'grapevine', 'tests', 'bench', 'examples', 'public', 'console'}
-EDGE = PROGRAMS | {'io', 'cli', 'grapevine', 'console', 'tests', 'bench', 'examples', 'interop'}
+OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'grapevine', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
+EDGE = PROGRAMS | {'io', 'cli', 'grapevine', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
 
 
 # Where a file exists to do what its layer otherwise must not.

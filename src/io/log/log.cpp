@@ -128,10 +128,10 @@ void Log::write(telemetry::LogRecord record) {
         return;
     }
     const std::uint64_t suppressed = std::exchange(entry.suppressed, 0);
-    put(record, suppressed);
-    if (recorder_ == nullptr) return;
+    if (!sink_) put(record, suppressed);
     if (suppressed > 0) record.attributes.push_back({"log.suppressed", static_cast<std::int64_t>(suppressed)});
-    recorder_->log(std::move(record));
+    if (sink_) sink_(record);
+    if (recorder_ != nullptr) recorder_->log(std::move(record));
 }
 
 }  // namespace grapevine::io

@@ -15,9 +15,11 @@
 #include <array>
 #include <cstdarg>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/trace_context.hpp"
 #include "io/log/log_line.hpp"
@@ -41,6 +43,8 @@ public:
     static Log from_environment();
 
     void set_format(LogFormat format) { format_ = format; }
+    // Records go to `sink` in place of the descriptor.
+    void set_sink(std::function<void(const telemetry::LogRecord&)> sink) { sink_ = std::move(sink); }
     void set_filter(const telemetry::Filter& filter);
     [[nodiscard]] const telemetry::Filter& filter() const { return filter_; }
     // It gets every record that is printed, and the log's filter, until it is dropped or another one comes.
@@ -79,6 +83,7 @@ private:
     LogLevel loudest_;
     LogFormat format_;
     LineWriter out_;
+    std::function<void(const telemetry::LogRecord&)> sink_;
     telemetry::Recorder* recorder_ = nullptr;
     std::uint64_t suppressed_total_ = 0;
     std::uint64_t lost_ = 0;  // Since the last line that fitted.

@@ -68,6 +68,7 @@ struct OpenDescriptor {
     LedgerEntry socket;
     LedgerEntry what;
     bool inherited = false;
+    bool is_exclusive = false;  // A socket or a lock.
 };
 
 class Table {
@@ -83,13 +84,18 @@ public:
     void enter(int fd, bool inherited, std::optional<Kind> what = std::nullopt) {
         OpenDescriptor fresh{LedgerEntry(ledger_, Kind::descriptor), {}, {}, inherited};
         if (what) fresh.what = LedgerEntry(ledger_, *what);
-        if (is_socket(fd)) fresh.socket = LedgerEntry(ledger_, Kind::socket);
+        const bool socket = is_socket(fd);
+        if (socket) fresh.socket = LedgerEntry(ledger_, Kind::socket);
+        fresh.is_exclusive = !inherited && (socket || what == Kind::data_dir);
         erase(fd);
         fds_.emplace(fd, std::move(fresh));
         inherited_fds_ += inherited ? 1 : 0;
     }
     void erase(int fd) {
         if (const auto gone = fds_.extract(fd); gone && gone.mapped().inherited) --inherited_fds_;
+    }
+    void close_exclusive() {
+        std::erase_if(fds_, [](const auto& entry) { return entry.second.is_exclusive && ::close(entry.first) == 0; });
     }
     [[nodiscard]] bool knows(int fd) const { return fds_.contains(fd); }
 
@@ -186,6 +192,19 @@ ConnectionRoom::ConnectionRoom(std::uint64_t most) : most_(most) {
 
 ConnectionRoom::~ConnectionRoom() {
     locked([this](Table& all) { all.connection_room_ -= most_; });
+}
+
+void before_fork() {
+    table().mutex_.lock();
+}
+
+void after_fork_in_parent() {
+    table().mutex_.unlock();
+}
+
+void after_fork_in_child() {
+    table().close_exclusive();
+    table().mutex_.unlock();
 }
 
 ProcessCensus process_census() {

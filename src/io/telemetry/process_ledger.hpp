@@ -76,6 +76,12 @@ private:
     std::uint64_t most_;
 };
 
+// For pthread_atfork(3), in a process whose nodes run on threads that a child does not have. The child closes their
+// sockets and the locks of their data directories, so that it cannot keep these from the parent's next node.
+void before_fork();
+void after_fork_in_parent();
+void after_fork_in_child();
+
 struct ProcessCensus {
     telemetry::Census census;
     std::uint64_t connection_room = 0;

@@ -1,0 +1,3 @@
+module example/ask
+
+go 1.21

@@ -1,0 +1,73 @@
+#pragma once
+
+// What the C interface hands out: errors and items, and how each becomes one allocation.
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <grapevine.h>
+#include <grapevine/node.hpp>
+
+namespace grapevine::capi {
+
+using Handle = grapevine_handle;
+using Clock = std::chrono::steady_clock;
+
+// Thrown within this folder, and returned as a grapevine_error at its edge.
+struct Failure {
+    grapevine_code code = GRAPEVINE_FAILED;
+    std::string message;
+};
+[[nodiscard]] Failure failure_of(const Error& error);
+// In a catch block.
+[[nodiscard]] Failure current_failure();
+
+template <typename T>
+T value_of(Result<T>&& result) {
+    if (!result) throw failure_of(result.error());
+    if constexpr (!std::is_void_v<T>) return std::move(*result);
+}
+
+[[nodiscard]] constexpr std::uint32_t flag_if(grapevine_flag flag, bool holds) {
+    return holds ? static_cast<std::uint32_t>(flag) : 0U;
+}
+
+// Each has its own limit in the queue (mailbox.cpp), so that none can crowd out another.
+enum class Lane : std::uint8_t { none, messages, events, reads, writes, accepted, changes, log, count_ };
+
+// What an item counts for until it is received.
+struct Charge {
+    Lane lane = Lane::none;
+    std::size_t bytes = 0;
+    Handle handle = 0;  // That is read, written or watched.
+};
+
+// grapevine_item with owned members.
+struct Item {
+    grapevine_kind kind = GRAPEVINE_DONE;
+    std::uint64_t tag = 0;
+    Handle handle = 0;
+    std::uint32_t code = GRAPEVINE_OK;
+    std::uint32_t flags = 0;
+    std::string name{}, peer{}, peer_name{}, data{};
+    Position position{};
+    std::int64_t time_ms = 0;
+    Headers fields{};
+    Charge charge{};
+    Answerer answerer{};  // Of a message.
+};
+
+// These return what release() takes. An error is returned even without memory; the others throw std::bad_alloc.
+[[nodiscard]] grapevine_batch* pack(const std::vector<Item>& items);
+[[nodiscard]] char* pack(std::string_view text);
+[[nodiscard]] grapevine_error* pack(grapevine_code code, std::string_view message) noexcept;
+void release(const void* memory);
+
+// No two nodes or handles of a process have the same.
+[[nodiscard]] Handle fresh_handle();
+
+}  // namespace grapevine::capi

@@ -1,0 +1,67 @@
+#pragma once
+
+// A node on a thread of its own, which blocks all signals. Every function is safe from any other thread, and throws
+// Failure.
+
+#include <future>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "capi/worker.hpp"
+
+namespace grapevine::capi {
+
+class NodeThread {
+public:
+    // Returns when the node has started.
+    explicit NodeThread(const NodeSettings& settings);
+    ~NodeThread() { stop(); }
+
+    [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
+
+    // Begins an operation: `begin` is called with the worker and an OperationPtr. What it throws ends the operation.
+    template <typename Begin>
+    void begin(std::uint64_t tag, const Charge& charge, Begin begin, const HandleUse& use = {}) {
+        auto command = [tag, charge, begin = std::move(begin)](Worker& worker) mutable {
+            const auto operation = std::make_shared<Operation>(worker.reporter(), tag, charge);
+            try {
+                begin(worker, operation);
+            } catch (...) {
+                operation->fail(current_failure());
+            }
+        };
+        mailbox_.submit(std::move(command), charge, use);
+    }
+
+    // Waits for what `work` returns or throws.
+    template <typename Work>
+    auto call(Work work, const HandleUse& use = {}) {
+        using Task = std::packaged_task<std::invoke_result_t<Work, Worker&>(Worker&)>;
+        auto task = std::make_shared<Task>(std::move(work));  // Owned by the copies of the command.
+        auto result = task->get_future();
+        mailbox_.submit([task = std::move(task)](Worker& worker) { (*task)(worker); }, {}, use);
+        return result.get();
+    }
+
+    // Only one thread may call these two. stop() waits until the node has left.
+    void begin_to_stop();
+    void stop();
+
+private:
+    void run(const NodeSettings& settings, std::promise<void> started);
+    void run_commands();
+
+    Loop loop_;
+    Mailbox mailbox_;
+    Worker* worker_ = nullptr;  // For the node's thread.
+    std::thread thread_;
+};
+
+// The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED.
+[[nodiscard]] grapevine_node start_node(const NodeSettings& settings);
+// Owned by the table of nodes and by each call under way, which another thread's stop_node() may overtake.
+[[nodiscard]] std::shared_ptr<NodeThread> find_node(grapevine_node node);
+void stop_node(grapevine_node node);
+
+}  // namespace grapevine::capi

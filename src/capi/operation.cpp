@@ -1,0 +1,24 @@
+#include "capi/operation.hpp"
+
+#include "io/loop/runtime.hpp"
+
+namespace grapevine::capi {
+
+void Reporter::add(Item item) {
+    if (gathered_.empty()) loop_.runtime().defer([this] { flush(); });
+    gathered_.push_back(std::move(item));
+}
+
+Operation::~Operation() {
+    if (!is_finished_)
+        fail({GRAPEVINE_CLOSED, "the node has stopped, or the handle was closed, before the operation ended"});
+}
+
+void Operation::finish(Item done) {
+    if (std::exchange(is_finished_, true)) return;
+    done.tag = tag_;
+    done.charge = charge_;
+    reporter_.add(std::move(done));
+}
+
+}  // namespace grapevine::capi

@@ -1,0 +1,99 @@
+#pragma once
+
+// A node as the C interface sees it. It belongs to the node's thread, where commands call it. Its functions throw
+// Failure. The mailbox has checked each handle that they are given.
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "capi/event_reader.hpp"
+#include "capi/operation.hpp"
+#include "capi/settings.hpp"
+#include "capi/stream_buffer.hpp"
+
+namespace grapevine::capi {
+
+struct Publication {
+    OperationPtr operation;
+    std::string topic, data;
+    PublishOptions options;
+    std::shared_ptr<void> keep{};  // Owned as Worker::linger_ says.
+};
+
+class Worker {
+public:
+    enum class Sending : std::uint8_t { send, request, connect };
+
+    Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings);
+
+    [[nodiscard]] Reporter& reporter() { return reporter_; }
+    // Throws once it has stopped.
+    [[nodiscard]] Node& node();
+    void leave();
+    // Leaves, and then stops the loop.
+    void quit();
+    // Destroys the node, after its goodbye or in place of it.
+    void abandon();
+    void close(Handle handle);
+
+    // worker_directory.cpp
+    [[nodiscard]] Item self();
+    [[nodiscard]] std::vector<Item> members();
+    [[nodiscard]] std::vector<Item> health();
+    [[nodiscard]] Handle watch(std::uint64_t tag, grapevine_kind kind);
+
+    // worker_delivery.cpp
+    void send(const OperationPtr& operation, Sending sending, const std::string& name, std::string_view data,
+              const DeliveryOptions& options);
+    void cancel(std::uint64_t tag);
+    [[nodiscard]] Handle serve(std::uint64_t tag, const std::string& name, const ServiceOptions& options);
+    [[nodiscard]] Handle listen(std::uint64_t tag, const std::string& name);
+
+    [[nodiscard]] StreamBuffer& stream(Handle handle) { return *streams_.at(handle); }
+    void read(const OperationPtr& operation, Handle source);
+    void publish(Publication publication);
+    [[nodiscard]] Handle subscribe(const std::string& pattern, const SubscribeOptions& options);
+    [[nodiscard]] EventReader& reader(Handle handle) { return *readers_.at(handle); }
+
+private:
+    struct Watch {
+        std::uint64_t tag;
+        grapevine_kind kind;
+    };
+
+    void say_goodbye();
+    [[nodiscard]] bool try_publish(const Publication& publication);
+    void publish_waiting();
+    [[nodiscard]] Handle open(std::function<void()> close);
+    [[nodiscard]] Handle open(StreamBuffer::Ptr stream);
+    [[nodiscard]] Item outcome_of(const Delivery& delivery, const std::string& name);
+    void report_changes();
+    void tell_watches(Item item);
+
+    Loop& loop_;
+    Reporter reporter_;
+    bool is_leaving_ = false, has_said_goodbye_ = false, is_quitting_ = false;
+    // Owned here until the node begins to leave, and by all that it then waits for. The last owner lets it go on.
+    std::shared_ptr<void> linger_;
+    std::weak_ptr<void> lingering_;
+    std::map<Handle, StreamBuffer::Ptr> streams_;
+    std::map<Handle, std::unique_ptr<EventReader>> readers_;
+    std::map<Handle, std::function<void()>> closers_;  // Of all other handles.
+    std::map<Handle, Watch> watches_;
+    std::set<std::string> served_, listened_;
+    std::multimap<std::uint64_t, MessageId> sent_;  // By tag, until they end.
+    // By tenant, while its log takes no more. The others need not wait.
+    std::map<std::string, std::deque<Publication>, std::less<>> unpublished_;
+    struct {
+        std::string name, text;
+        Clock::time_point until;
+    } why_not_;  // It is costly, and messages to one name fail together.
+    std::unique_ptr<Node> node_;
+};
+
+}  // namespace grapevine::capi
