@@ -1,0 +1,153 @@
+"""Subscriptions."""
+
+import asyncio
+import collections
+import contextlib
+import ctypes
+import datetime
+import functools
+from collections.abc import AsyncIterator
+from typing import Literal, TypeGuard
+
+from . import _native as native
+from ._errors import ClosedError, InvalidError
+from ._native import Item
+from ._queue import Queue, Resource, log
+from ._types import CaughtUp, Event, Gap, Note, Position
+
+Start = Literal["now", "start"] | datetime.datetime
+Notification = Event | Gap | CaughtUp | Note
+
+
+def _from_ms(start: object) -> int:
+    if isinstance(start, datetime.datetime):
+        return max(1, int(start.timestamp() * 1000))
+    if start not in ("now", "start"):
+        raise InvalidError(f"start: must be 'now', 'start' or a datetime, not {start!r}", code="invalid")
+    return int(start == "start")
+
+
+def _convert(item: Item) -> Notification:
+    _, _, kind, _, _, name, peer, _, data, epoch, offset, time_ms, fields = item
+    position = tuple.__new__(Position, (epoch, offset))
+    if kind == native.EVENT:
+        headers = {key: value.decode(errors="surrogateescape") for key, value in fields} if fields else {}
+        return tuple.__new__(Event, (name, data, peer, position, time_ms / 1000, headers))
+    if kind == native.GAP:
+        end = Position(int(item.values("to_epoch")[0]), int(item.values("to_offset")[0]))
+        return Gap(peer, name, position, end, item.text())
+    return CaughtUp(offset) if kind == native.CAUGHT_UP else Note(peer, item.text())
+
+
+def is_event(told: Notification | None) -> TypeGuard[Event]:
+    """For an iteration over events alone, which must not skip bad news in silence."""
+    if isinstance(told, Event):
+        return True
+    if isinstance(told, Gap):
+        log.warning(
+            "%d events of %s by %s will not come: %s",
+            told.end.offset - told.start.offset,
+            told.tenant,
+            told.publisher[:10],
+            told.reason,
+        )
+    elif isinstance(told, Note):
+        log.warning("subscription at %s: %s", told.holder[:10], told.text)
+    return False
+
+
+def _receive(items: collections.deque[Item], done: asyncio.Event, item: Item) -> None:
+    if item.kind == native.DONE:
+        done.set()
+    else:
+        items.append(item)
+
+
+class Subscription(Resource):
+    """What `Node.subscribe` returns. `async for` gives each `Event` once, in its publisher's order.
+
+    That iteration logs a warning where events are gone. To act on that, or to know when the past has been read, iterate
+    over `notifications()` instead. Both end when the subscription or its node is closed. Events that are not taken wait
+    at their publishers, and cancelling a wait loses none. One that nobody refers to any more closes by itself.
+    """
+
+    def __init__(self, queue: Queue, pattern: str, start: Start, cursor: str | None) -> None:
+        super().__init__(queue)
+        options = native.SubscribeOptions(
+            ctypes.sizeof(native.SubscribeOptions),
+            _from_ms(start),
+            None if cursor is None else native.text("cursor", cursor),
+        )
+        self._items: collections.deque[Item] = collections.deque()
+        self._count = 0  # Of the items that were returned.
+        self._last_cursor = ""
+        self._reading: asyncio.Event | None = None  # Is set when the read under way has ended.
+        self._handle = native.opened(native.subscribe, queue.node, native.text("pattern", pattern), options)
+
+    @property
+    def cursor(self) -> str:
+        """A line of text that stands for all that the iteration has returned, the present event included.
+
+        Give it to `Node.subscribe` to go on from there, on any node. Store it in one transaction with your results,
+        and each event takes effect exactly once. It can still be read after closing.
+        """
+        if self._handle:
+            text = ctypes.c_void_p()
+            native.check(native.cursor(self._queue.node, self._handle, self._count, text))
+            self._last_cursor = ctypes.string_at(text).decode()
+            native.free(text)
+        return self._last_cursor
+
+    @property
+    def buffered(self) -> int:
+        """How many notifications can be taken without waiting. Where it is 0 is a good place to store the cursor."""
+        return len(self._items)
+
+    def waiting_for(self) -> list[Note]:
+        """The publishers and keepers that have not answered, or have events that are still to come."""
+        return [
+            Note(item.peer, item.text()) for item in native.listed(native.waiting_for, self._queue.node, self._handle)
+        ]
+
+    def close(self) -> None:
+        with contextlib.suppress(ClosedError):  # After a fork, or at exit.
+            self._last_cursor = self.cursor
+        super().close()
+
+    def __del__(self) -> None:
+        super().close()
+
+    async def _fill(self) -> bool:
+        """False: it is closed. A read fails only for that reason, or because the node is about to stop."""
+        while self._handle and not self._items:
+            if self._reading is None or self._reading.is_set():
+                tag = self._queue.new_tag()
+                if failed := native.read(self._queue.node, tag, self._handle):
+                    native.free(failed)
+                    return False
+                self._reading = asyncio.Event()
+                self._queue.receivers[tag] = functools.partial(_receive, self._items, self._reading)
+            await self._reading.wait()
+        return bool(self._handle)
+
+    def _take(self) -> Notification | None:
+        if not self._items or not self._handle:
+            return None
+        item = self._items.popleft()
+        self._count += 1
+        return _convert(item)
+
+    async def notifications(self) -> AsyncIterator[Notification]:
+        """Each `Event`, and between them each `Gap`, `CaughtUp` and `Note`."""
+        while (told := self._take()) is not None or await self._fill():
+            if told is not None:
+                yield told
+
+    def __aiter__(self) -> "Subscription":
+        return self
+
+    async def __anext__(self) -> Event:
+        while (told := self._take()) is not None or await self._fill():
+            if is_event(told):
+                return told
+        raise StopAsyncIteration

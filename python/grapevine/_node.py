@@ -1,0 +1,428 @@
+"""The node."""
+
+import asyncio
+import ctypes
+import functools
+import logging
+import math
+import os
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from . import _native as native
+from . import _tracing
+from ._errors import ClosedError, DeadlineError, Error, InvalidError
+from ._events import Start, Subscription
+from ._native import Buffer, Item
+from ._queue import Queue, Resource, log
+from ._serving import Handler, Service
+from ._streams import Listener, StreamHandler, connected
+from ._types import Issue, Member, MemberChange, Position
+from ._watch import Watch
+
+Setting = str | int | bool | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
+_TIMEOUT_MAX = 60
+_FLUSH_MAX = 2  # Seconds that close() gives to streams that are closed, and still write.
+_RULES = ("expose", "allow", "proxy_protocol", "forward")
+_SEND_OPTIONS_SIZE = ctypes.sizeof(native.SendOptions)
+
+
+def _member(item: Item) -> Member:
+    return Member(
+        item.peer_name,
+        item.peer,
+        item.values("mesh")[0],
+        item.values("type")[0],
+        tuple(item.values("address")),
+        tuple(item.values("service")),
+        item.values("version")[0],
+    )
+
+
+def _issue(item: Item) -> Issue:
+    return Issue(
+        item.name,
+        item.values("subject")[0],
+        item.text(),
+        bool(item.flags & native.IS_CRITICAL),
+        item.time_ms / 1000,
+        bool(item.flags & native.HAS_ENDED),
+    )
+
+
+def _fits(member: Member, name: str) -> bool:
+    node, _, service = name.partition("/")
+    is_named = node in (member.mesh, f"{member.mesh}.{member.type}", member.name, member.id)
+    return is_named and (not service or service in member.services)
+
+
+def _seconds(timeout: object, most: float) -> float:
+    if not isinstance(timeout, (int, float)):
+        raise TypeError(f"timeout: must be a number of seconds, not {type(timeout).__name__}")
+    if not 0 < timeout <= most:
+        raise InvalidError(f"timeout: must be above 0 and at most {most} s, not {timeout}", code="invalid")
+    return timeout
+
+
+def _sized(data: Buffer) -> tuple[bytes, int]:
+    checked = native.data("data", data)
+    return checked, len(checked)
+
+
+def _flags(idempotent: bool, ordered: bool) -> int:
+    return (native.IDEMPOTENT if idempotent else 0) | (native.ORDERED if ordered else 0)
+
+
+def _publish_options(headers: Mapping[str, str] | None, copies: int) -> native.PublishOptions | None:
+    traceparent = _tracing.current()
+    if headers is None and not traceparent and copies == 0:
+        return None
+    if headers is not None and not isinstance(headers, Mapping):
+        raise TypeError(f"headers: must be a mapping, not {type(headers).__name__}")
+    fields = []
+    for name, value in {**({"traceparent": traceparent} if traceparent else {}), **(headers or {})}.items():
+        if not isinstance(value, str):
+            raise TypeError(f"headers[{name!r}]: must be str, not {type(value).__name__}")
+        encoded = value.encode(errors="surrogateescape")
+        fields.append(native.Field(native.text("headers: a name", name), encoded, len(encoded)))
+    return native.PublishOptions(
+        ctypes.sizeof(native.PublishOptions),
+        (native.Field * len(fields))(*fields),
+        len(fields),
+        native.number("copies", copies, 0, 16),
+    )
+
+
+def _on_delivered(queue: Queue, ended: "asyncio.Future[Item]", item: Item) -> None:
+    if not ended.done():
+        ended.set_result(item)
+    elif item.handle:
+        native.free(native.reset(queue.node, item.handle, 0))
+
+
+def _on_stored(stored: "asyncio.Future[Position]", item: Item) -> None:
+    if stored.done():
+        return
+    if item.code:
+        stored.set_exception(item.error())
+    else:
+        stored.set_result(tuple.__new__(Position, (item.epoch, item.offset)))
+
+
+class Forwarding(Resource):
+    """A rule of `Node.expose` or `Node.forward`. Closing it withdraws the rule."""
+
+    def __init__(
+        self, queue: Queue, standing: "list[list[tuple[str, object]]]", rules: list[tuple[str, object]]
+    ) -> None:
+        super().__init__(queue)
+        self._standing, self._rules = standing, rules
+        standing.append(rules)
+        try:
+            self._apply()
+        except Error:
+            self.close()
+            raise
+
+    def _apply(self) -> None:
+        native.check(native.set_forwarding(self._queue.node, native.settings(sum(self._standing, []))))
+
+    def close(self) -> None:
+        if self._rules:
+            self._standing.remove(self._rules)
+            self._rules = []
+            self._apply()
+
+    def _on_stop(self) -> None:
+        self._rules = []
+
+
+class Node:
+    """A member of a mesh, for asyncio. Use it with `async with`, or call `start` and `close`.
+
+    It runs on a thread of its own, so it stays a member while Python is busy. This object belongs to the event loop
+    that started it. In the child of a fork it is closed; start a new one there.
+
+    mesh, type: its name is "MESH.TYPE.HEX". Both are of a-z, 0-9 and "-".
+    seeds: tickets of nodes to join through (`Node.ticket`, or from `grapevine status`). The first node has none.
+    data_dir: keeps its key and its events, and lets the `grapevine` command find it. Without one, it is a new node
+        after each start, and its events are only in memory and go with it.
+    bind: "IP:PORT" to listen at. The default is any port, at all addresses.
+    settings: any other key of the configuration file, such as relays=[URL], serve_relay=True, mdns=True,
+        keep=["acme/**"], retention_size="10GiB", authority=ID or ticket=FILE. The error for an unknown key lists all.
+
+    Methods raise TypeError for a wrong type, InvalidError for a wrong value, and ClosedError unless the node runs.
+    """
+
+    def __init__(
+        self,
+        *,
+        mesh: str,
+        type: str,
+        seeds: Iterable[str] = (),
+        data_dir: str | os.PathLike[str] | None = None,
+        bind: str | Iterable[str] = (),
+        **settings: Setting,
+    ) -> None:
+        named = [("mesh", mesh), ("type", type), ("seeds", seeds), ("data_dir", data_dir), ("bind", bind)]
+        self._settings = native.flatten([*named, *settings.items()])
+        self._rules: list[list[tuple[str, object]]] = [[pair for pair in self._settings if pair[0] in _RULES]]
+        self._queue: Queue | None = None
+        self._was_started = False
+
+    async def start(self) -> None:
+        """Starts the node, once. It goes on to look for its mesh; messages that are sent meanwhile wait for that.
+
+        Raises InvalidError for a wrong setting, and Error with the code "busy" if its port or data directory is in use.
+        """
+        if self._was_started:
+            raise ClosedError("the node was started before; make a new one", code="closed")
+        self._was_started = True
+        is_debugging = log.isEnabledFor(logging.DEBUG) and not any(key == "log" for key, _ in self._settings)
+        settings = native.settings([*self._settings, ("log_to", "queue"), ("log", "debug" if is_debugging else None)])
+        self._queue = Queue(settings, asyncio.get_running_loop())
+
+    async def close(self) -> None:
+        """Leaves the mesh, which takes at most 6 s. A second call does nothing.
+
+        Events that are not stored yet, streams that were closed, and running handlers get a moment to finish. Then
+        handlers are cancelled, and whoever still waits gets a ClosedError.
+        """
+        queue = self._queue
+        if queue is None or queue.is_inherited:
+            return
+        try:
+            if queue.flushing:
+                await asyncio.wait(set(queue.flushing), timeout=_FLUSH_MAX)
+            native.free(native.leave(queue.node))
+            await queue.stopped.wait()
+        finally:
+            queue.stop()
+
+    async def wait_closed(self) -> None:
+        """Waits until the node is closed, here or by `grapevine stop`. A program that only serves ends with this."""
+        await self._started().stopped.wait()
+
+    async def __aenter__(self) -> "Node":
+        await self.start()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def _started(self) -> Queue:
+        if self._queue is None:
+            raise ClosedError("the node is not started: use `async with`, or await start()", code="closed")
+        return self._queue
+
+    def _on_loop(self) -> Queue:
+        queue = self._started()
+        if queue.stopped.is_set() or queue.is_inherited:
+            raise ClosedError("the node is closed" + (" in the child of a fork" * queue.is_inherited), code="closed")
+        if asyncio.get_running_loop() is not queue.loop:
+            raise RuntimeError("the node belongs to another event loop")
+        return queue
+
+    @property
+    def name(self) -> str:
+        """Such as "m.worker.239dc9"."""
+        return native.listed(native.own, self._started().node)[0].peer_name
+
+    @property
+    def id(self) -> str:
+        """Its public key, as 64 hex characters."""
+        return native.listed(native.own, self._started().node)[0].peer
+
+    @property
+    def ticket(self) -> str:
+        """Its id and present addresses, for the `seeds` of other nodes. It is no secret."""
+        return native.listed(native.own, self._started().node)[0].text()
+
+    def members(self) -> list[Member]:
+        """The nodes of this mesh that are known now, this one included."""
+        return [_member(item) for item in native.listed(native.members, self._started().node)]
+
+    def health(self) -> list[Issue]:
+        """What is wrong with this node now. It is empty if the node is healthy."""
+        return [_issue(item) for item in native.listed(native.health, self._started().node)]
+
+    def watch_members(self) -> Watch[MemberChange]:
+        """Each change of the members from now on. Call `members` afterwards to miss nothing."""
+        return Watch(
+            self._on_loop(), native.MEMBER, lambda item: MemberChange(item.name, item.peer_name, item.peer, item.text())
+        )
+
+    def watch_health(self) -> Watch[Issue]:
+        """Each issue that begins or ends from now on."""
+        return Watch(self._on_loop(), native.ISSUE, _issue)
+
+    async def wait_for(self, name: str, *, count: int = 1, timeout: float = 10) -> list[Member]:
+        """Waits until at least `count` members of this mesh fit a name, and returns them.
+
+        The name is as for `request`, or that of the mesh. Raises DeadlineError after `timeout` seconds.
+        """
+        native.text("name", name)
+
+        async def look() -> list[Member]:
+            with self.watch_members() as changes:
+                while len(found := [member for member in self.members() if _fits(member, name)]) < count:
+                    await changes._skip()
+                return found
+
+        try:
+            return await asyncio.wait_for(look(), _seconds(timeout, math.inf))
+        except asyncio.TimeoutError:
+            known = ", ".join(member.name for member in self.members()[:10])
+            raise DeadlineError(
+                f"{name}: fewer than {count} within {timeout} s; known are {known}", code="deadline"
+            ) from None
+
+    async def _deliver(self, function: Any, name: str, payload: tuple[object, ...], timeout: float, flags: int) -> Item:
+        traceparent = _tracing.current() if payload else None  # A stream has neither.
+        queue, to = self._on_loop(), native.text("name", name)
+        tag, ended, now = queue.new_tag(), queue.loop.create_future(), queue.loop.time
+        deadline = now() + _seconds(timeout, _TIMEOUT_MAX)
+        options = native.SendOptions(_SEND_OPTIONS_SIZE, 0, flags, traceparent.encode() if traceparent else None)
+
+        def begin() -> int | None:
+            options.timeout_ms = max(1, round((deadline - now()) * 1000))
+            failed: int | None = function(queue.node, tag, to, *payload, options)
+            if not failed:
+                queue.receivers[tag] = functools.partial(_on_delivered, queue, ended)
+            return failed
+
+        try:
+            if not queue.messages.try_now(begin):
+                await queue.messages.wait(begin, deadline)
+            item: Item = await ended
+        except asyncio.CancelledError:
+            if not ended.cancel() and not ended.cancelled():  # It had ended, too.
+                _on_delivered(queue, ended, ended.result())
+            native.free(native.cancel(queue.node, tag))
+            raise
+        if item.code:
+            raise item.error()
+        return item
+
+    async def request(
+        self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False
+    ) -> bytes:
+        """Sends up to 16 MiB, and returns the reply of the receiver's handler, of up to 60 KiB.
+
+        name: any node of a type ("m.broker"), one node ("m.broker.239dc9"), a service ("m.db/pg"), or an id. It may
+            be of another mesh.
+        timeout: in seconds, at most 60. It includes the wait for room while 4,096 messages or 32 MiB are under way.
+        idempotent: it may be handled more than once, and so is tried at another node if its receiver dies. Otherwise it
+            is never handled twice.
+        ordered: it is handled after this node's earlier ordered messages to the same name.
+
+        Raises DeliveryError, or its subclass DeadlineError. If the call is cancelled, the message is not sent or
+        repeated any more, but may have been handled. OpenTelemetry's current span goes along.
+        """
+        return (await self._deliver(native.request, name, _sized(data), timeout, _flags(idempotent, ordered))).data
+
+    async def send(
+        self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False
+    ) -> None:
+        """As `request`, without a reply. It returns when the receiver's handler has returned."""
+        await self._deliver(native.send, name, _sized(data), timeout, _flags(idempotent, ordered))
+
+    def serve(self, handler: Handler, name: str = "", *, concurrency: int = 64, backlog: int = 1024) -> Resource:
+        """From now on calls `async def handler(message: Message)` for each message, in a task of its own.
+
+        The handler returns the reply as bytes, or None. If it raises, the traceback is logged, and the sender gets
+        "handler_failed" with the exception's text. It is cancelled at the message's deadline. Anybody who can send to
+        this node can call it; `Message` says who did.
+
+        name: "" takes all that is sent to this node or its type. "/thumbs" offers a service, which others reach as
+            "MESH.TYPE/thumbs". Raises Error with the code "busy" if it is served already.
+        concurrency: how many handlers run at a time.
+        backlog: how many messages wait for them. Further ones go to other nodes of the type, or end as "peer_busy".
+
+        Closing the result stops it; running handlers go on.
+        """
+        return Service(self._on_loop(), handler, name, concurrency, backlog)
+
+    async def open_connection(
+        self, name: str, *, timeout: float = 10, limit: int = 2**16
+    ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        """As asyncio.open_connection, to a name as for `request`: to `serve_streams`, or to an exposed TCP server.
+
+        `timeout` is for opening, in seconds; `limit` is the reader's. Raises DeliveryError. An open stream outlives
+        an outage of a minute. If it is reset or lost, reading and draining raise ConnectionResetError.
+        """
+        native.number("limit", limit, 1, 2**62)
+        return connected(self._on_loop(), await self._deliver(native.connect, name, (), timeout, 0), name, limit)
+
+    def serve_streams(self, handler: StreamHandler, name: str = "", *, limit: int = 2**16) -> Resource:
+        """From now on calls `async def handler(reader, writer)` for each stream, in a task of its own.
+
+        `name` is as for `serve`. The stream is closed when the handler returns, and reset if it raises.
+        `writer.get_extra_info` knows "peername", "peer_id" and "is_vouched", as `Message` describes them.
+        """
+        return Listener(self._on_loop(), handler, name, native.number("limit", limit, 1, 2**62))
+
+    def expose(self, service: str, address: str | int, *, allow: str | Iterable[str]) -> Forwarding:
+        """Offers a TCP server as the service "MESH.TYPE/service". Its bytes do not pass through Python.
+
+        address: PORT at 127.0.0.1, "HOST:PORT" or "/PATH".
+        allow: who may use it, as ids, "MESH.TYPE" or "MESH". Unless the mesh is closed, only ids are proven.
+        """
+        allowed = [f"{service}={who}" for who in ([allow] if isinstance(allow, str) else allow)]
+        return Forwarding(self._on_loop(), self._rules, [("expose", f"{service}={address}"), ("allow", allowed)])
+
+    def forward(self, address: str | int, name: str) -> Forwarding:
+        """Listens at an address as for `expose`, and connects each client to a service such as "m.db/pg".
+
+        Raises Error with the code "busy" if the address is in use.
+        """
+        return Forwarding(self._on_loop(), self._rules, [("forward", f"{address}={name}")])
+
+    async def publish(
+        self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
+    ) -> Position:
+        """Appends an event of up to 16 MiB to this node's own log, also offline, and waits until it is stored.
+
+        Stored means on disk if the node has a `data_dir`. Subscribers fetch it from this node while that runs, or from
+        a keeper. For many events, `publish_async` is much faster.
+
+        topic: such as "acme/orders/eu". The first part is the tenant; events are ordered within a tenant.
+        headers: at most 32, and 8 KiB in all. OpenTelemetry's current span is added as "traceparent".
+        copies: also waits until so many keepers have stored it, however long that takes.
+
+        Raises DeniedError without a grant, and Error with the code "exhausted" for a quota or a full disk. An event
+        whose call fails or is cancelled may be delivered all the same.
+        """
+        return await (await self.publish_async(topic, data, headers=headers, copies=copies))
+
+    async def publish_async(
+        self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
+    ) -> "asyncio.Future[Position]":
+        """As `publish`, but returns at once with a future of its result, so that many events share one write.
+
+        Events keep the order of the calls. It waits only while 65,536 events or 64 MiB are not stored yet.
+        """
+        queue, to, payload = self._on_loop(), native.text("topic", topic), native.data("data", data)
+        tag, stored = queue.new_tag(), queue.loop.create_future()
+        options = _publish_options(headers, copies)
+
+        def begin() -> int | None:
+            failed: int | None = native.publish(queue.node, tag, to, payload, len(payload), options)
+            if not failed:
+                queue.receivers[tag] = functools.partial(_on_stored, stored)
+            return failed
+
+        if not queue.events.try_now(begin):
+            await queue.events.wait(begin)
+        return stored
+
+    def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:
+        """Subscribes to the matching topics of all publishers, also of other meshes and of those that appear later.
+
+        pattern: a topic in which "*" stands for one part, and a last "**" for the rest: "acme/*/eu", "acme/**".
+        start: "now", "start" for all that is left, or a datetime by the publishers' clocks.
+        cursor: `Subscription.cursor` of an earlier subscription to the same pattern. Unless empty, it replaces `start`.
+
+        Raises DeniedError without a grant. A node has at most 256 subscriptions.
+        """
+        return Subscription(self._on_loop(), pattern, start, cursor)

@@ -1,0 +1,76 @@
+"""Handlers of messages."""
+
+import asyncio
+import contextvars
+import ctypes
+import inspect
+from collections.abc import Awaitable, Callable
+
+from . import _native as native
+from . import _tracing
+from ._native import Buffer, Item
+from ._queue import Queue, Resource, log
+from ._types import Message
+
+Handler = Callable[[Message], Awaitable[Buffer | None]]
+_TEXT_MAX = 256  # In bytes, of what the sender is told.
+
+
+class Service(Resource):
+    def __init__(self, queue: Queue, handler: Handler, name: str, concurrency: int, backlog: int) -> None:
+        super().__init__(queue)
+        if not callable(handler):
+            raise TypeError(f"handler: must be a coroutine function, not {type(handler).__name__}")
+        options = native.ServeOptions(
+            ctypes.sizeof(native.ServeOptions),
+            native.number("concurrency", concurrency, 1, 16384),
+            native.number("backlog", backlog, 1, 16384),
+            0,
+        )
+        self._handler, self._context = handler, contextvars.copy_context()
+        self._tag = queue.new_tag()
+        self._handle = native.opened(native.serve, queue.node, self._tag, native.text("name", name), options)
+        queue.receivers[self._tag] = self._on_message
+
+    def _on_message(self, item: Item) -> None:
+        self._context.run(self._queue.spawn, self._handle_message(item))
+
+    async def _handle_message(self, item: Item) -> None:
+        _, handle, _, _, flags, name, peer, peer_name, data, _, _, time_ms, fields = item
+        message = Message(
+            data,
+            name,
+            peer,
+            peer_name,
+            bool(flags & native.IS_VOUCHED),
+            bool(flags & native.IS_REQUEST),
+            time_ms / 1000,
+        )
+        task = asyncio.current_task()
+        assert task is not None
+        timer = self._queue.loop.call_later(message.time_left, task.cancel)
+        try:
+            if fields:
+                for traceparent in item.values("traceparent"):
+                    _tracing.adopt(traceparent)
+            work = self._handler(message)
+            if not inspect.isawaitable(work):
+                raise TypeError("handler: must be a coroutine function (async def)")
+            reply = await work
+            self._answer(handle, native.OK, b"" if reply is None else native.data("the handler's result", reply))
+        except Exception as error:
+            log.exception("the handler of a message to %s has failed", name)
+            text = f"{type(error).__name__}: {error}".encode(errors="replace")
+            self._answer(handle, native.HANDLER_FAILED, text[:_TEXT_MAX])
+        except asyncio.CancelledError:
+            if self._queue.loop.time() < timer.when() - 0.001:  # Otherwise its sender's own deadline tells.
+                self._answer(handle, native.HANDLER_FAILED, b"the handler was cancelled")
+            raise
+        finally:
+            timer.cancel()
+
+    def _answer(self, handle: int, code: int, data: bytes) -> None:
+        if failed := native.answer(self._queue.node, handle, code, data, len(data)):
+            error = native.take_error(failed)
+            if error.code != "closed":  # That one is too late, and its sender knows.
+                raise error

@@ -1,0 +1,265 @@
+"""A node for scripts and notebooks, without asyncio.
+
+    with grapevine.blocking.Node(mesh="m", type="script", seeds=[ticket]) as node:
+        print(node.request("m.broker", b"hello"))
+        for event in node.subscribe("acme/**", start="start"):
+            print(event.topic, event.data)
+
+Each method is that of `grapevine.Node`, which describes it. Any thread may call them, and Ctrl-C cancels them.
+"""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import contextvars
+import inspect
+import os
+import threading
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import TypeVar
+
+import grapevine
+
+from . import _native as native
+from ._events import Notification, Start, is_event
+from ._native import Buffer
+from ._node import Setting
+
+__all__ = ["Node", "Resource", "Subscription"]
+_Result = TypeVar("_Result")
+_Resource = TypeVar("_Resource", bound="Resource")
+
+
+class _Runner:
+    """An event loop on a thread, which ends when its node has stopped."""
+
+    def __init__(self, node: grapevine.Node) -> None:
+        self._process, self._lock = os.getpid(), threading.Lock()
+        self._loop: asyncio.AbstractEventLoop | None = None  # While it takes calls.
+        started: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._thread = threading.Thread(
+            target=asyncio.run, args=(self._attend(node, started),), name="grapevine", daemon=True
+        )
+        self._thread.start()
+        started.result()
+
+    async def _attend(self, node: grapevine.Node, started: "concurrent.futures.Future[None]") -> None:
+        try:
+            await node.start()
+        except Exception as error:
+            started.set_exception(error)
+            return
+        self._loop = asyncio.get_running_loop()
+        started.set_result(None)
+        await node.wait_closed()
+        with self._lock:
+            self._loop = None
+        await asyncio.sleep(0)  # The last calls become tasks, which end with a ClosedError.
+        if others := asyncio.all_tasks() - {asyncio.current_task()}:
+            await asyncio.wait(others)
+
+    def wait(self, make: Callable[[], Awaitable[_Result]]) -> _Result:
+        async def work() -> _Result:
+            return await make()
+
+        if os.getpid() != self._process:
+            raise grapevine.ClosedError("the node is closed in the child of a fork", code="closed")
+        with self._lock:
+            if self._loop is None:
+                raise grapevine.ClosedError("the node is closed", code="closed")
+            future = asyncio.run_coroutine_threadsafe(work(), self._loop)
+        try:
+            return future.result()
+        finally:
+            future.cancel()
+
+    def call(self, function: Callable[[], _Result]) -> _Result:
+        async def work() -> _Result:
+            return function()
+
+        return self.wait(work)
+
+    def close(self, make: Callable[[], Awaitable[None]]) -> None:
+        with contextlib.suppress(grapevine.ClosedError):
+            self.wait(make)
+        self._thread.join()
+
+
+class Resource:
+    """Something of a node that lasts until `close()`, the end of a `with` block, or the node's end."""
+
+    def __init__(self, runner: _Runner, resource: grapevine.Resource) -> None:
+        self._runner, self._resource = runner, resource
+
+    def close(self) -> None:
+        """Ends it. A second call does nothing."""
+        with contextlib.suppress(grapevine.ClosedError):
+            self._runner.call(self._resource.close)
+
+    def __enter__(self: _Resource) -> _Resource:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Subscription(Resource):
+    """As `grapevine.Subscription`, for a plain `for`. One thread at a time may iterate."""
+
+    _resource: grapevine.Subscription
+
+    @property
+    def cursor(self) -> str:
+        """A line of text that stands for all that the iteration has returned."""
+        return self._resource.cursor
+
+    @property
+    def buffered(self) -> int:
+        """How many notifications can be taken without waiting."""
+        return self._resource.buffered
+
+    def waiting_for(self) -> list[grapevine.Note]:
+        """The publishers and keepers that have not answered, or have events that are still to come."""
+        return self._resource.waiting_for()
+
+    def _fill(self, timeout: float | None) -> bool:
+        """Items are taken on the caller's thread, so that Ctrl-C cannot lose one on its way here."""
+        try:
+            return self.buffered > 0 or self._runner.wait(lambda: asyncio.wait_for(self._resource._fill(), timeout))
+        except grapevine.ClosedError:
+            return False
+        except asyncio.TimeoutError:
+            raise grapevine.DeadlineError(f"nothing has come within {timeout} s", code="deadline") from None
+
+    def notifications(self, timeout: float | None = None) -> Iterator[Notification]:
+        """Each Event, Gap, CaughtUp and Note. Raises DeadlineError if nothing comes for `timeout` seconds."""
+        while self._fill(timeout) and (told := self._resource._take()) is not None:
+            yield told
+
+    def __iter__(self) -> "Subscription":
+        return self
+
+    def __next__(self) -> grapevine.Event:
+        for told in self.notifications():
+            if is_event(told):
+                return told
+        raise StopIteration
+
+
+class Node:
+    """As `grapevine.Node`, with the same arguments. It starts at once, and runs until `close()` or the end of `with`."""
+
+    def __init__(
+        self,
+        *,
+        mesh: str,
+        type: str,
+        seeds: Iterable[str] = (),
+        data_dir: str | os.PathLike[str] | None = None,
+        bind: str | Iterable[str] = (),
+        **settings: Setting,
+    ) -> None:
+        self._node = grapevine.Node(mesh=mesh, type=type, seeds=seeds, data_dir=data_dir, bind=bind, **settings)
+        self._runner = _Runner(self._node)
+
+    def close(self) -> None:
+        """Leaves the mesh. A second call does nothing."""
+        self._runner.close(self._node.close)
+
+    def wait_closed(self) -> None:
+        """Waits until another thread or `grapevine stop` has closed the node."""
+        self._runner.close(self._node.wait_closed)
+
+    def __enter__(self) -> "Node":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def name(self) -> str:
+        """Such as "m.worker.239dc9"."""
+        return self._node.name
+
+    @property
+    def id(self) -> str:
+        """Its public key, as 64 hex characters."""
+        return self._node.id
+
+    @property
+    def ticket(self) -> str:
+        """For the `seeds` of other nodes."""
+        return self._node.ticket
+
+    def members(self) -> list[grapevine.Member]:
+        """The nodes of this mesh that are known now."""
+        return self._node.members()
+
+    def health(self) -> list[grapevine.Issue]:
+        """What is wrong with this node now."""
+        return self._node.health()
+
+    def wait_for(self, name: str, *, count: int = 1, timeout: float = 10) -> list[grapevine.Member]:
+        """Waits up to `timeout` seconds until `count` members fit a name."""
+        return self._runner.wait(lambda: self._node.wait_for(name, count=count, timeout=timeout))
+
+    def request(
+        self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False
+    ) -> bytes:
+        """Returns the reply of the receiver's handler. Raises DeliveryError, at the latest after `timeout` seconds."""
+        return self._runner.wait(
+            lambda: self._node.request(name, data, timeout=timeout, idempotent=idempotent, ordered=ordered)
+        )
+
+    def send(
+        self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False
+    ) -> None:
+        """As `request`, without a reply."""
+        self._runner.wait(lambda: self._node.send(name, data, timeout=timeout, idempotent=idempotent, ordered=ordered))
+
+    def serve(
+        self,
+        handler: Callable[[grapevine.Message], Buffer | None],
+        name: str = "",
+        *,
+        concurrency: int = 8,
+        backlog: int = 1024,
+    ) -> Resource:
+        """Calls the plain function `handler(message)` for each message, on up to `concurrency` threads.
+
+        A handler that has begun cannot be cancelled.
+        """
+        if not callable(handler) or inspect.iscoroutinefunction(handler):
+            raise TypeError("handler: must be a plain function; coroutine functions are for grapevine.Node")
+        threads = concurrent.futures.ThreadPoolExecutor(
+            native.number("concurrency", concurrency, 1, 1024), "grapevine-handler"
+        )
+
+        async def on_thread(message: grapevine.Message) -> Buffer | None:
+            context = contextvars.copy_context()
+            return await asyncio.get_running_loop().run_in_executor(threads, lambda: context.run(handler, message))
+
+        return self._open(lambda: self._node.serve(on_thread, name, concurrency=concurrency, backlog=backlog))
+
+    def _open(self, make: Callable[[], grapevine.Resource]) -> Resource:
+        return Resource(self._runner, self._runner.call(make))
+
+    def expose(self, service: str, address: str | int, *, allow: str | Iterable[str]) -> Resource:
+        """Offers a TCP server as a service to those in `allow`."""
+        return self._open(lambda: self._node.expose(service, address, allow=allow))
+
+    def forward(self, address: str | int, name: str) -> Resource:
+        """Listens at an address, and connects each client to a service. Use it with any blocking client library."""
+        return self._open(lambda: self._node.forward(address, name))
+
+    def publish(
+        self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
+    ) -> grapevine.Position:
+        """Appends an event to this node's log, and waits until it is stored."""
+        return self._runner.wait(lambda: self._node.publish(topic, data, headers=headers, copies=copies))
+
+    def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:
+        """Subscribes to the topics that match."""
+        return Subscription(
+            self._runner, self._runner.call(lambda: self._node.subscribe(pattern, start=start, cursor=cursor))
+        )
