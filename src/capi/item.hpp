@@ -32,6 +32,26 @@ T value_of(Result<T>&& result) {
     if constexpr (!std::is_void_v<T>) return std::move(*result);
 }
 
+// A failure crosses threads as a value, so that they share no exception object.
+template <typename T>
+using Outcome = tl::expected<T, Failure>;
+
+template <typename Work, typename T = std::invoke_result_t<Work>>
+Outcome<T> outcome_of(Work work) try {
+    if constexpr (std::is_void_v<T>)
+        return work(), Outcome<T>();
+    else
+        return work();
+} catch (...) {
+    return tl::unexpected(current_failure());
+}
+
+template <typename T>
+T value_of(Outcome<T>&& outcome) {
+    if (!outcome) throw std::move(outcome.error());
+    if constexpr (!std::is_void_v<T>) return std::move(*outcome);
+}
+
 [[nodiscard]] constexpr std::uint32_t flag_if(grapevine_flag flag, bool holds) {
     return holds ? static_cast<std::uint32_t>(flag) : 0U;
 }

@@ -86,29 +86,22 @@ Failure no_such(grapevine_node node) {
 }  // namespace
 
 NodeThread::NodeThread(const NodeSettings& settings) : mailbox_([this] { loop_.post([this] { run_commands(); }); }) {
-    std::promise<void> started;
+    std::promise<Outcome<void>> started;
     auto has_started = started.get_future();
     {
         const SignalsBlocked blocked;
         thread_ = std::thread(&NodeThread::run, this, std::cref(settings), std::move(started));
     }
-    try {
-        has_started.get();
-    } catch (...) {
-        thread_.join();
-        throw;
-    }
+    Outcome<void> outcome = has_started.get();
+    if (!outcome) thread_.join();
+    value_of(std::move(outcome));
 }
 
-void NodeThread::run(const NodeSettings& settings, std::promise<void> started) {
+void NodeThread::run(const NodeSettings& settings, std::promise<Outcome<void>> started) {
     ::pthread_setname_np(::pthread_self(), "grapevine");
     std::optional<Worker> worker;
-    try {
-        worker_ = &worker.emplace(loop_, mailbox_, settings);
-    } catch (...) {
-        return started.set_exception(std::current_exception());
-    }
-    started.set_value();
+    started.set_value(outcome_of([&] { worker_ = &worker.emplace(loop_, mailbox_, settings); }));
+    if (!worker) return;
     try {
         loop_.run();
     } catch (const std::exception& error) {  // Out of memory. The node ends, and the process lives.

@@ -37,11 +37,12 @@ public:
     // Waits for what `work` returns or throws.
     template <typename Work>
     auto call(Work work, const HandleUse& use = {}) {
-        using Task = std::packaged_task<std::invoke_result_t<Work, Worker&>(Worker&)>;
-        auto task = std::make_shared<Task>(std::move(work));  // Owned by the copies of the command.
-        auto result = task->get_future();
+        // Owned by the copies of the command.
+        auto task = std::make_shared<std::packaged_task<Outcome<std::invoke_result_t<Work, Worker&>>(Worker&)>>(
+            [&work](Worker& worker) { return outcome_of([&] { return work(worker); }); });
+        auto outcome = task->get_future();
         mailbox_.submit([task = std::move(task)](Worker& worker) { (*task)(worker); }, {}, use);
-        return result.get();
+        return value_of(outcome.get());
     }
 
     // Only one thread may call these two. stop() waits until the node has left.
@@ -49,7 +50,7 @@ public:
     void stop();
 
 private:
-    void run(const NodeSettings& settings, std::promise<void> started);
+    void run(const NodeSettings& settings, std::promise<Outcome<void>> started);
     void run_commands();
 
     Loop loop_;

@@ -71,7 +71,7 @@ private:
     void publish_waiting();
     [[nodiscard]] Handle open(std::function<void()> close);
     [[nodiscard]] Handle open(StreamBuffer::Ptr stream);
-    [[nodiscard]] Item outcome_of(const Delivery& delivery, const std::string& name);
+    [[nodiscard]] Item done_of(const Delivery& delivery, const std::string& name);
     void report_changes();
     void tell_watches(Item item);
 

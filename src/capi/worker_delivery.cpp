@@ -43,7 +43,7 @@ void check_unused(const std::set<std::string>& used, const std::string& name) {
 
 }  // namespace
 
-Item Worker::outcome_of(const Delivery& delivery, const std::string& name) {
+Item Worker::done_of(const Delivery& delivery, const std::string& name) {
     Item item{.code = code_of(delivery.ending),
               .peer = delivery.peer_id,
               .data = std::string(base::as_text(delivery.payload))};
@@ -67,7 +67,7 @@ void Worker::send(const OperationPtr& operation, Sending sending, const std::str
     const auto done = [this, operation, entry, sending, name](const Delivery& delivery) {
         sent_.erase(entry);
         const bool has_opened = sending == Sending::connect && delivery.ending == Delivery::Ending::acknowledged;
-        if (!has_opened) operation->finish(outcome_of(delivery, name));
+        if (!has_opened) operation->finish(done_of(delivery, name));
     };
     const auto opened = [this, operation](StreamBuffer::Ptr stream) {
         operation->finish({.handle = open(std::move(stream))});
