@@ -62,6 +62,10 @@ void Outbox::advance_lane(Name& name, base::TimePoint now, OutboxEffects& out) {
             resolve(sequence, message, out);
             return;
         }
+        // A small one would overtake the large one before it, which has another stream, and be refused for that.
+        const auto is_large = [this](const Message& each) { return each.payload.size() > config_.large_above; };
+        const auto own = name.lane.find(sequence);
+        if (!is_large(message) && own != name.lane.begin() && is_large(messages_.at(*std::prev(own)))) return;
         if (!has_room_at(name.instance, message)) {
             ++counters_.peer_queue_full;
             message.cause = Ending::peer_busy;

@@ -364,5 +364,17 @@ TEST_F(OutboxTest, TheOneWithFewerUnansweredMessagesIsTaken) {
     EXPECT_EQ(outbox.size_at(kB), 20U);
 }
 
+TEST_F(OutboxTest, ASmallOrderedMessageDoesNotOvertakeALargeOne) {
+    ready(kA);
+    send({{kA}}, ordered(), 100'000);
+    EXPECT_EQ(pick<SendLarge>().size(), 1U);
+    send({{kA}}, ordered());
+    EXPECT_TRUE(written().empty());
+    ends(kA, outcome(1, wire::OutcomeCode::acknowledged));
+    for (const Resolve& query : pick<Resolve>())
+        resolved(query.query.value, {{kA}});
+    EXPECT_EQ(written(), std::vector<std::uint64_t>{2});
+}
+
 }  // namespace
 }  // namespace grapevine::delivery
