@@ -21,7 +21,7 @@ struct NamedServices : Streams {
 };
 
 TEST_F(NamedServices, ATypeMeansThoseThatOfferOne) {
-    EXPECT_EQ(call("mesh1.broker/pg").ending, Ending::no_such_node);
+    EXPECT_EQ(call("mesh1.broker/pg").ending, Ending::refused);
     offer(2, "/pg");
     for (int i = 0; i < 10; ++i)
         EXPECT_EQ(call("mesh1.broker/pg").attempts, 1U);
@@ -30,7 +30,7 @@ TEST_F(NamedServices, ATypeMeansThoseThatOfferOne) {
     cluster_.stack(2).services()->delivery.stop_serving("/pg", cluster_.now());
     cluster_.settle(2);
     run_for(1s);
-    EXPECT_EQ(call("mesh1.broker/pg").ending, Ending::no_such_node);
+    EXPECT_EQ(call("mesh1.broker/pg").ending, Ending::refused);
 }
 
 TEST_F(NamedServices, GoToNoOtherHandler) {

@@ -83,11 +83,12 @@ delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
     std::vector<base::EndpointId> ids;
     if (parts->digits.empty()) {
         ids = directory_.of_type(parts->type);
-        if (service)
-            std::erase_if(ids, [&, wanted = service](const auto& id) {
-                const directory::Entry* entry = directory_.find(id);
-                return entry == nullptr || !offers(entry->digest(), wanted);
-            });
+        const auto lacks_it = [&, wanted = service](const auto& id) {
+            const directory::Entry* entry = directory_.find(id);
+            return entry == nullptr || !offers(entry->digest(), wanted);
+        };
+        // An offer takes up to a gossip interval to be known. So if nobody is known to offer it, all are asked.
+        if (service && !std::ranges::all_of(ids, lacks_it)) std::erase_if(ids, lacks_it);
     } else {
         const auto found = directory_.resolve(name);
         if (std::holds_alternative<directory::AmbiguousName>(found)) return fails(delivery::ResolveFailure::ambiguous);
