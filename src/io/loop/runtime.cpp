@@ -75,6 +75,7 @@ public:
     base::TimePoint now() const { return in_turn_ ? now_ : read_clock(); }
 
     LibraryFds library_fds_;  // Outlive the context, which closes them.
+    std::optional<LibraryFds> signal_fds_;
     telemetry::Ledger ledger_;
     asio::io_context context_{1};
     Log log_ = Log::from_environment();
@@ -320,6 +321,7 @@ void Runtime::Impl::unwatch(WatchId id) {
 }
 
 void Runtime::Impl::on_signal(std::initializer_list<int> signals, std::function<void(int)> handler) {
+    signal_fds_.emplace();
     signals_.emplace(context_.get_executor());
     for (const int signal : signals) {
         if (!stays_ignored(signal)) {
@@ -327,7 +329,7 @@ void Runtime::Impl::on_signal(std::initializer_list<int> signals, std::function<
             guard_end(signal);
         }
     }
-    library_fds_.adopt();
+    signal_fds_->adopt();
     signal_handler_ = std::move(handler);
     wait_signal();
 }

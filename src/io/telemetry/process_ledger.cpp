@@ -29,6 +29,8 @@ bool is_socket(int fd) {
     return ::fstat(fd, &info) == 0 && S_ISSOCK(info.st_mode);
 }
 
+enum class Socket : std::uint8_t { no, maybe };
+
 // The numbers that name the entries of a directory of /proc; of file descriptors, without that of the reading itself.
 std::optional<std::vector<int>> numbers_in(const char* path) {
     DIR* dir = ::opendir(path);
@@ -76,15 +78,15 @@ public:
     Table() {
         ledger_.set_now(read_clock());
         for (const int fd : open_fds())
-            enter(fd, true);
+            enter(fd, Socket::maybe, true);
         for (std::size_t i = 0; i < threads(); ++i)
             threads_.emplace_back(ledger_, Kind::thread);
     }
 
-    void enter(int fd, bool inherited, std::optional<Kind> what = std::nullopt) {
+    void enter(int fd, Socket kind, bool inherited, std::optional<Kind> what = std::nullopt) {
         OpenDescriptor fresh{LedgerEntry(ledger_, Kind::descriptor), {}, {}, inherited};
         if (what) fresh.what = LedgerEntry(ledger_, *what);
-        const bool socket = is_socket(fd);
+        const bool socket = kind == Socket::maybe && is_socket(fd);
         if (socket) fresh.socket = LedgerEntry(ledger_, Kind::socket);
         fresh.is_exclusive = !inherited && (socket || what == Kind::data_dir);
         erase(fd);
@@ -135,7 +137,7 @@ auto locked(Action action) {
 }  // namespace
 
 void note_opened(int fd, std::optional<Kind> what) {
-    if (fd >= 0) locked([fd, what](Table& all) { all.enter(fd, false, what); });
+    if (fd >= 0) locked([fd, what](Table& all) { all.enter(fd, Socket::maybe, false, what); });
 }
 
 void note_closing(int fd) {
@@ -164,9 +166,26 @@ void HeldFd::release() {
     note_closing(std::exchange(fd_, -1));
 }
 
+LibraryFds::LibraryFds() {
+    table();  // What it finds when it is made counts as inherited.
+    before_ = open_fds();
+    std::ranges::sort(before_);
+}
+
+// Another thread may have opened one meanwhile, and may close it any moment. So they are not looked at again.
 void LibraryFds::adopt() {
-    for (const int fd : open_fds())
-        if (is_loop_fd(fd)) held_.push_back(HeldFd::if_unknown(fd));
+    for (const int fd : open_fds()) {
+        if (std::ranges::binary_search(before_, fd) || !is_loop_fd(fd)) continue;
+        locked([&](Table& all) {
+            if (!all.knows(fd)) all.enter(held_.emplace_back(fd), Socket::no, false);
+        });
+    }
+    before_ = {};
+}
+
+LibraryFds::~LibraryFds() {
+    for (const int fd : held_)
+        note_closing(fd);
 }
 
 ProcessLedgerEntry::ProcessLedgerEntry(Kind kind) {

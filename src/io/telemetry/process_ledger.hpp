@@ -40,13 +40,17 @@ private:
 };
 
 // Descriptors that a library opened without saying so: those of the loop (epoll, its timer and its event, the pipe of
-// its signals). adopt() takes all of these kinds that nobody has told of.
+// its signals). adopt() takes those that were opened since the construction, and that nobody has told of.
 class LibraryFds {
 public:
+    LibraryFds();
+    ~LibraryFds();
+    LibraryFds(const LibraryFds&) = delete;
+    LibraryFds& operator=(const LibraryFds&) = delete;
     void adopt();
 
 private:
-    std::vector<HeldFd> held_;
+    std::vector<int> before_, held_;
 };
 
 // What is no descriptor, for as long as this lives.
