@@ -189,8 +189,9 @@ void grapevine_free(const void* memory);
  * nothing is kept. The log goes to stderr, unless there is "log_to=queue". */
 grapevine_error* grapevine_start(const char* const* settings, grapevine_node* node);
 
-/* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 4 s. Events that are not stored yet, and streams that were
- * closed, get up to 2 s first. `grapevine stop` has the same effect. */
+/* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 4 s. It first waits up to 2 s for events that are not
+ * stored yet, for streams that were closed, and until its last event without `copies` is 2 s old, so that subscribers
+ * can fetch that. The operation "stop" of the control socket has the same effect. */
 grapevine_error* grapevine_leave(grapevine_node node);
 
 /* Leaves, waits for that, and releases the node with its queue, its descriptor and all its handles. */
@@ -247,7 +248,8 @@ grapevine_error* grapevine_answer(grapevine_node node, grapevine_handle message,
 
 /* ---- Streams of bytes. Each may have one read and one write under way. */
 
-/* Opens a stream to a name. DONE has its `handle`, which you must close. Of the options, only `timeout_ms` may be set.
+/* Opens a stream to a name. DONE has `peer`, and its `handle`, which you must close. Of the options, only `timeout_ms`
+ * may be set.
  */
 grapevine_error* grapevine_connect(grapevine_node node, uint64_t tag, const char* name,
                                    const grapevine_send_options* options);

@@ -40,7 +40,9 @@ __all__ = [
     "Watch",
 ]
 
-from . import blocking as blocking  # noqa: E402  It uses the names above.
+# These use the names above.
+from . import blocking as blocking  # noqa: E402
+from . import testing as testing  # noqa: E402
 
 for _name in __all__:  # Tracebacks and help() then show the public name.
     globals()[_name].__module__ = __name__

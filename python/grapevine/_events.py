@@ -7,7 +7,7 @@ import ctypes
 import datetime
 import functools
 from collections.abc import AsyncIterator
-from typing import Literal, TypeGuard
+from typing import Literal
 
 from . import _native as native
 from ._errors import ClosedError, InvalidError
@@ -39,21 +39,13 @@ def _convert(item: Item) -> Notification:
     return CaughtUp(offset) if kind == native.CAUGHT_UP else Note(peer, item.text())
 
 
-def is_event(told: Notification | None) -> TypeGuard[Event]:
-    """For an iteration over events alone, which must not skip bad news in silence."""
-    if isinstance(told, Event):
-        return True
+def _complain(told: Notification) -> None:
+    """An iteration over events alone must not skip bad news in silence."""
     if isinstance(told, Gap):
-        log.warning(
-            "%d events of %s by %s will not come: %s",
-            told.end.offset - told.start.offset,
-            told.tenant,
-            told.publisher[:10],
-            told.reason,
-        )
+        count = told.end.offset - told.start.offset
+        log.warning("%d events of %s by %s will not come: %s", count, told.tenant, told.publisher[:10], told.reason)
     elif isinstance(told, Note):
         log.warning("subscription at %s: %s", told.holder[:10], told.text)
-    return False
 
 
 def _receive(items: collections.deque[Item], done: asyncio.Event, item: Item) -> None:
@@ -89,7 +81,8 @@ class Subscription(Resource):
         """A line of text that stands for all that the iteration has returned, the present event included.
 
         Give it to `Node.subscribe` to go on from there, on any node. Store it in one transaction with your results,
-        and each event takes effect exactly once. It can still be read after closing.
+        and each event takes effect exactly once. After an exception in your loop, it includes the event that was not
+        finished. It can still be read after closing.
         """
         if self._handle:
             text = ctypes.c_void_p()
@@ -110,7 +103,7 @@ class Subscription(Resource):
         ]
 
     def close(self) -> None:
-        with contextlib.suppress(ClosedError):  # After a fork, or at exit.
+        with contextlib.suppress(ClosedError):  # After a fork.
             self._last_cursor = self.cursor
         super().close()
 
@@ -130,12 +123,22 @@ class Subscription(Resource):
             await self._reading.wait()
         return bool(self._handle)
 
+    def _has_next(self) -> bool:
+        return bool(self._items and self._handle)
+
     def _take(self) -> Notification | None:
         if not self._items or not self._handle:
             return None
-        item = self._items.popleft()
+        told = _convert(self._items[0])
+        del self._items[0]  # No call follows, at which KeyboardInterrupt could lose what the cursor now counts.
         self._count += 1
-        return _convert(item)
+        return told
+
+    def _take_event(self) -> Event | None:
+        while self._items and self._handle and self._items[0].kind != native.EVENT:
+            _complain(_convert(self._items[0]))
+            self._take()
+        return self._take()  # type: ignore[return-value]
 
     async def notifications(self) -> AsyncIterator[Notification]:
         """Each `Event`, and between them each `Gap`, `CaughtUp` and `Note`."""
@@ -147,7 +150,7 @@ class Subscription(Resource):
         return self
 
     async def __anext__(self) -> Event:
-        while (told := self._take()) is not None or await self._fill():
-            if is_event(told):
-                return told
-        raise StopAsyncIteration
+        while (event := self._take_event()) is None:
+            if not await self._fill():
+                raise StopAsyncIteration
+        return event

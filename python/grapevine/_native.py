@@ -138,13 +138,19 @@ def _fields(raw: bytes, base: int, first: int, count: int) -> tuple[tuple[str, b
 
 
 def listed(function: Any, *arguments: object) -> list[Item]:
-    """Calls a function whose last argument gets a batch. One copy of it is much faster to read than ctypes' members."""
+    """Calls a function whose last argument gets a batch."""
     batch = c_void_p()
     check(function(*arguments, batch))
-    base = batch.value or 0
+    try:
+        return unpack(batch.value or 0)
+    finally:
+        free(batch)
+
+
+def unpack(base: int) -> list[Item]:
+    """The items of a batch. One copy of it is much faster to read than ctypes' members."""
     following, size = _BATCH.unpack(ctypes.string_at(base, _BATCH.size))
     raw = ctypes.string_at(base, size)
-    free(base)
     items = []
     while following:
         # fmt: off
@@ -167,6 +173,13 @@ def text(argument: str, value: object) -> bytes:
     if "\0" in value:
         raise InvalidError(f"{argument}: has a NUL character", code="invalid")
     return value.encode("utf-8", "surrogatepass")  # The library refuses surrogates.
+
+
+def served_name(name: str) -> bytes:
+    encoded = text("name", name)
+    if name and not name.startswith("/") and "." not in name and len(name) != 64:
+        raise InvalidError(f"name: nobody can address {name!r}; a service is served as '/{name}'", code="invalid")
+    return encoded
 
 
 def data(argument: str, value: object) -> bytes:

@@ -185,12 +185,17 @@ class Node:
     async def close(self) -> None:
         """Leaves the mesh, which takes at most 6 s. A second call does nothing.
 
-        Events that are not stored yet, streams that were closed, and running handlers get a moment to finish. Then
-        handlers are cancelled, and whoever still waits gets a ClosedError.
+        Events that are not stored yet, streams that were closed, and handlers of messages get a moment to finish. It
+        stays until its last event is 2 s old, so that subscribers can fetch that. Then open streams are reset, handlers
+        are cancelled, and whoever still waits gets a ClosedError; such a message may have been handled.
         """
         queue = self._queue
         if queue is None or queue.is_inherited:
             return
+        if asyncio.get_running_loop() is not queue.loop:
+            if queue.loop.is_running():
+                raise RuntimeError("the node belongs to another event loop")
+            return queue.stop()
         try:
             if queue.flushing:
                 await asyncio.wait(set(queue.flushing), timeout=_FLUSH_MAX)
@@ -200,8 +205,9 @@ class Node:
             queue.stop()
 
     async def wait_closed(self) -> None:
-        """Waits until the node is closed, here or by `grapevine stop`. A program that only serves ends with this."""
-        await self._started().stopped.wait()
+        """Waits until the node is closed. A program that only serves ends with this, and with Ctrl-C."""
+        if not self._started().stopped.is_set():
+            await self._on_loop().stopped.wait()
 
     async def __aenter__(self) -> "Node":
         await self.start()
@@ -330,7 +336,8 @@ class Node:
     def serve(self, handler: Handler, name: str = "", *, concurrency: int = 64, backlog: int = 1024) -> Resource:
         """From now on calls `async def handler(message: Message)` for each message, in a task of its own.
 
-        The handler returns the reply as bytes, or None. If it raises, the traceback is logged, and the sender gets
+        The handler returns the reply, up to 60 KiB, or None; larger results need a stream or a message back.
+        If it raises, the traceback is logged, and the sender gets
         "handler_failed" with the exception's text. It is cancelled at the message's deadline. Anybody who can send to
         this node can call it; `Message` says who did.
 
@@ -379,7 +386,13 @@ class Node:
         return Forwarding(self._on_loop(), self._rules, [("forward", f"{address}={name}")])
 
     async def publish(
-        self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
+        self,
+        topic: str,
+        data: Buffer,
+        *,
+        headers: Mapping[str, str] | None = None,
+        copies: int = 0,
+        timeout: float | None = None,
     ) -> Position:
         """Appends an event of up to 16 MiB to this node's own log, also offline, and waits until it is stored.
 
@@ -388,12 +401,20 @@ class Node:
 
         topic: such as "acme/orders/eu". The first part is the tenant; events are ordered within a tenant.
         headers: at most 32, and 8 KiB in all. OpenTelemetry's current span is added as "traceparent".
-        copies: also waits until so many keepers have stored it, however long that takes.
+        copies: also waits until so many keepers have stored it.
+        timeout: in seconds, after which it raises DeadlineError. Without one it waits for ever for an absent keeper.
 
         Raises DeniedError without a grant, and Error with the code "exhausted" for a quota or a full disk. An event
         whose call fails or is cancelled may be delivered all the same.
         """
-        return await (await self.publish_async(topic, data, headers=headers, copies=copies))
+        if timeout is None:
+            return await (await self.publish_async(topic, data, headers=headers, copies=copies))
+        seconds = _seconds(timeout, math.inf)
+        try:
+            return await asyncio.wait_for(self.publish(topic, data, headers=headers, copies=copies), seconds)
+        except asyncio.TimeoutError:
+            where = f"with {copies} keepers" if copies else "here"
+            raise DeadlineError(f"{topic}: not stored {where} within {timeout} s", code="deadline") from None
 
     async def publish_async(
         self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0

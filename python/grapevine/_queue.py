@@ -2,22 +2,32 @@
 
 import asyncio
 import collections
+import contextlib
 import ctypes
 import itertools
 import logging
 import os
 import warnings
 import weakref
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any, TypeVar
 
 from . import _native as native
-from ._errors import ClosedError, DeadlineError, Error
+from ._errors import DeadlineError, Error
 from ._native import Item
 
 log = logging.getLogger("grapevine")
 _LEVELS = {1: logging.ERROR, 2: logging.WARNING, 3: logging.INFO}
 _Resource = TypeVar("_Resource", bound="Resource")
+
+
+def _note_fork() -> None:
+    for queue in _queues:
+        queue.is_inherited = True
+
+
+_queues: "weakref.WeakSet[Queue]" = weakref.WeakSet()
+os.register_at_fork(after_in_child=_note_fork)
 
 
 def _stop_forgotten(node: int, process: int) -> None:
@@ -30,7 +40,8 @@ class Backlog:
     """Operations for which the node has no room yet. They are begun in order."""
 
     def __init__(self) -> None:
-        self._waiting: collections.deque[tuple[Callable[[], int | None], asyncio.Future[None]]] = collections.deque()
+        self._waiting: collections.OrderedDict[asyncio.Future[None], Callable[[], int | None]]
+        self._waiting = collections.OrderedDict()
 
     def try_now(self, begin: Callable[[], int | None]) -> bool:
         return not self._waiting and self._try(begin)
@@ -54,17 +65,19 @@ class Backlog:
 
         loop = asyncio.get_running_loop()
         begun: asyncio.Future[None] = loop.create_future()
-        self._waiting.append((begin, begun))
+        self._waiting[begun] = begin
         timer = None if deadline is None else loop.call_at(deadline, expire)
         try:
             await begun
         finally:
             if timer:
                 timer.cancel()
+            if self._waiting.pop(begun, None):  # It has given up, and the next one may be smaller.
+                self.resume()
 
     def resume(self) -> None:
         while self._waiting:
-            begin, begun = self._waiting[0]
+            begun, begin = next(iter(self._waiting.items()))
             try:
                 if not begun.done():
                     if not self._try(begin):
@@ -72,16 +85,19 @@ class Backlog:
                     begun.set_result(None)
             except Error as error:
                 begun.set_exception(error)
-            self._waiting.popleft()
+            del self._waiting[begun]
 
 
 class Queue:
-    """Starts a node. It lives while its loop reads it; after that, or at exit, it stops a node that was left open."""
+    """Starts a node. It lives while its loop reads it; after that it stops a node that was left open."""
 
     def __init__(self, settings: Any, loop: asyncio.AbstractEventLoop) -> None:
         self.node = native.opened(native.start, settings)
-        self.loop, self._process = loop, os.getpid()
-        self._finalizer = weakref.finalize(self, _stop_forgotten, self.node, self._process)
+        self.loop = loop
+        self.is_inherited = False  # By the child of a fork.
+        _queues.add(self)
+        self._finalizer = weakref.finalize(self, _stop_forgotten, self.node, os.getpid())
+        self._finalizer.atexit = False  # The library does that, after the program's own handlers.
         descriptor = ctypes.c_int()
         native.check(native.descriptor(self.node, descriptor))
         self._descriptor = descriptor.value
@@ -89,22 +105,30 @@ class Queue:
         self.receivers: dict[int, Callable[[Item], None]] = {0: self._on_own}  # DONE removes its receiver.
         self.messages, self.events = Backlog(), Backlog()
         self.resources: weakref.WeakSet[Resource] = weakref.WeakSet()
-        self.tasks: set[asyncio.Task[None]] = set()
+        self.tasks: set[asyncio.Task[None]] = set()  # Of handlers, until they end.
         self.flushing: set[asyncio.Future[None]] = set()  # Of streams that are closed, and still write.
         self.stopped = asyncio.Event()
         self._items: collections.deque[Item] = collections.deque()
+        self._batch = ctypes.c_void_p()
         self.loop.add_reader(self._descriptor, self._drain)
 
-    @property
-    def is_inherited(self) -> bool:
-        return os.getpid() != self._process
-
     def _drain(self) -> None:
-        items, receivers = self._items, self.receivers  # What KeyboardInterrupt leaves in `items` is handled next time.
+        """KeyboardInterrupt can come anywhere. What it leaves in `_batch` or `_items` is handled later."""
         try:
-            items.extend(native.listed(native.receive, self.node, 0))
-        except ClosedError:  # The process exits, and this is a daemon thread.
-            self.stop()
+            if not self._batch and not self.stopped.is_set():
+                native.check(native.receive(self.node, 0, self._batch))
+            if batch := self._batch.value:
+                self._items += native.unpack(batch)
+                self._batch.value = None
+                native.free(batch)
+            self._dispatch()
+        except BaseException:
+            if self._batch or self._items:
+                self.loop.call_soon(self._drain)
+            raise
+
+    def _dispatch(self) -> None:
+        items, receivers = self._items, self.receivers
         while items:
             item = items.popleft()
             receiver = receivers.pop(item.tag, None) if item.kind == native.DONE else receivers.get(item.tag)
@@ -126,24 +150,22 @@ class Queue:
         elif item.kind == native.STOPPED:
             self.stop()
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
-        """A task that is cancelled when the node stops."""
-        task = self.loop.create_task(work)
-        self.tasks.add(task)
-        task.add_done_callback(self.tasks.discard)
-        return task
-
     def stop(self) -> None:
         """Blocks until the node has left, unless it has already."""
         if self.stopped.is_set() or self.is_inherited:
             return
         self._finalizer.detach()
+        self.loop.remove_reader(self._descriptor)
         try:
-            self.loop.remove_reader(self._descriptor)
             for resource in list(self.resources):
-                resource._on_stop()
+                with contextlib.suppress(RuntimeError):  # The loop is closed.
+                    resource._on_stop()
         finally:
             native.free(native.stop(self.node))
+        if self.loop.is_closed():  # Nobody is left to be told.
+            self.stopped = asyncio.Event()
+            self.stopped.set()
+            return
         for tag, receiver in list(self.receivers.items()):
             receiver(Item(tag, 0, native.DONE, native.CLOSED, 0, "", "", "", b"the node is closed", 0, 0, 0, ()))
         self.receivers.clear()

@@ -29,11 +29,11 @@ class Service(Resource):
         )
         self._handler, self._context = handler, contextvars.copy_context()
         self._tag = queue.new_tag()
-        self._handle = native.opened(native.serve, queue.node, self._tag, native.text("name", name), options)
+        self._handle = native.opened(native.serve, queue.node, self._tag, native.served_name(name), options)
         queue.receivers[self._tag] = self._on_message
 
     def _on_message(self, item: Item) -> None:
-        self._context.run(self._queue.spawn, self._handle_message(item))
+        self._queue.tasks.add(self._context.run(self._queue.loop.create_task, self._handle_message(item)))
 
     async def _handle_message(self, item: Item) -> None:
         _, handle, _, _, flags, name, peer, peer_name, data, _, _, time_ms, fields = item
@@ -68,6 +68,7 @@ class Service(Resource):
             raise
         finally:
             timer.cancel()
+            self._queue.tasks.discard(task)
 
     def _answer(self, handle: int, code: int, data: bytes) -> None:
         if failed := native.answer(self._queue.node, handle, code, data, len(data)):

@@ -25,6 +25,9 @@ class Transport(Resource, asyncio.Transport):
         protocol.connection_made(self)
         self._read()
 
+    def __del__(self) -> None:
+        Resource.close(self)
+
     def _begin(self, function: Any, receiver: Callable[[Item], None], *arguments: object) -> None:
         tag = self._queue.new_tag()
         if failed := function(self._queue.node, tag, self._handle, *arguments):
@@ -163,11 +166,13 @@ class Listener(Resource):
             raise TypeError(f"handler: must be a coroutine function, not {type(handler).__name__}")
         self._handler, self._limit = handler, limit
         self._tag = queue.new_tag()
-        self._handle = native.opened(native.listen, queue.node, self._tag, native.text("name", name))
+        self._handle = native.opened(native.listen, queue.node, self._tag, native.served_name(name))
         queue.receivers[self._tag] = self._on_stream
 
     def _on_stream(self, item: Item) -> None:
-        self._queue.spawn(self._attend(item.name, *connected(self._queue, item, "", self._limit)))
+        task = self._queue.loop.create_task(self._attend(item.name, *connected(self._queue, item, "", self._limit)))
+        self._queue.tasks.add(task)
+        task.add_done_callback(self._queue.tasks.discard)
 
     async def _attend(self, name: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:

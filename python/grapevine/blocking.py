@@ -9,86 +9,28 @@ Each method is that of `grapevine.Node`, which describes it. Any thread may call
 """
 
 import asyncio
-import concurrent.futures
 import contextlib
-import contextvars
 import inspect
 import os
-import threading
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TypeVar
 
 import grapevine
 
 from . import _native as native
-from ._events import Notification, Start, is_event
+from ._events import Notification, Start
 from ._native import Buffer
 from ._node import Setting
+from ._threads import OnThreads, Runner
 
 __all__ = ["Node", "Resource", "Subscription"]
-_Result = TypeVar("_Result")
 _Resource = TypeVar("_Resource", bound="Resource")
-
-
-class _Runner:
-    """An event loop on a thread, which ends when its node has stopped."""
-
-    def __init__(self, node: grapevine.Node) -> None:
-        self._process, self._lock = os.getpid(), threading.Lock()
-        self._loop: asyncio.AbstractEventLoop | None = None  # While it takes calls.
-        started: concurrent.futures.Future[None] = concurrent.futures.Future()
-        self._thread = threading.Thread(
-            target=asyncio.run, args=(self._attend(node, started),), name="grapevine", daemon=True
-        )
-        self._thread.start()
-        started.result()
-
-    async def _attend(self, node: grapevine.Node, started: "concurrent.futures.Future[None]") -> None:
-        try:
-            await node.start()
-        except Exception as error:
-            started.set_exception(error)
-            return
-        self._loop = asyncio.get_running_loop()
-        started.set_result(None)
-        await node.wait_closed()
-        with self._lock:
-            self._loop = None
-        await asyncio.sleep(0)  # The last calls become tasks, which end with a ClosedError.
-        if others := asyncio.all_tasks() - {asyncio.current_task()}:
-            await asyncio.wait(others)
-
-    def wait(self, make: Callable[[], Awaitable[_Result]]) -> _Result:
-        async def work() -> _Result:
-            return await make()
-
-        if os.getpid() != self._process:
-            raise grapevine.ClosedError("the node is closed in the child of a fork", code="closed")
-        with self._lock:
-            if self._loop is None:
-                raise grapevine.ClosedError("the node is closed", code="closed")
-            future = asyncio.run_coroutine_threadsafe(work(), self._loop)
-        try:
-            return future.result()
-        finally:
-            future.cancel()
-
-    def call(self, function: Callable[[], _Result]) -> _Result:
-        async def work() -> _Result:
-            return function()
-
-        return self.wait(work)
-
-    def close(self, make: Callable[[], Awaitable[None]]) -> None:
-        with contextlib.suppress(grapevine.ClosedError):
-            self.wait(make)
-        self._thread.join()
 
 
 class Resource:
     """Something of a node that lasts until `close()`, the end of a `with` block, or the node's end."""
 
-    def __init__(self, runner: _Runner, resource: grapevine.Resource) -> None:
+    def __init__(self, runner: Runner, resource: grapevine.Resource) -> None:
         self._runner, self._resource = runner, resource
 
     def close(self) -> None:
@@ -123,9 +65,10 @@ class Subscription(Resource):
         return self._resource.waiting_for()
 
     def _fill(self, timeout: float | None) -> bool:
-        """Items are taken on the caller's thread, so that Ctrl-C cannot lose one on its way here."""
         try:
-            return self.buffered > 0 or self._runner.wait(lambda: asyncio.wait_for(self._resource._fill(), timeout))
+            return self._resource._has_next() or self._runner.wait(
+                lambda: asyncio.wait_for(self._resource._fill(), timeout)
+            )
         except grapevine.ClosedError:
             return False
         except asyncio.TimeoutError:
@@ -140,14 +83,14 @@ class Subscription(Resource):
         return self
 
     def __next__(self) -> grapevine.Event:
-        for told in self.notifications():
-            if is_event(told):
-                return told
+        while self._fill(None):
+            if (event := self._resource._take_event()) is not None:
+                return event
         raise StopIteration
 
 
 class Node:
-    """As `grapevine.Node`, with the same arguments. It starts at once, and runs until `close()` or the end of `with`."""
+    """As `grapevine.Node`, with the same arguments. It runs at once, until `close()` or the end of `with`."""
 
     def __init__(
         self,
@@ -160,14 +103,14 @@ class Node:
         **settings: Setting,
     ) -> None:
         self._node = grapevine.Node(mesh=mesh, type=type, seeds=seeds, data_dir=data_dir, bind=bind, **settings)
-        self._runner = _Runner(self._node)
+        self._runner = Runner(self._node)
 
     def close(self) -> None:
         """Leaves the mesh. A second call does nothing."""
         self._runner.close(self._node.close)
 
     def wait_closed(self) -> None:
-        """Waits until another thread or `grapevine stop` has closed the node."""
+        """Waits until another thread, or a signal handler, has closed the node."""
         self._runner.close(self._node.wait_closed)
 
     def __enter__(self) -> "Node":
@@ -231,15 +174,8 @@ class Node:
         """
         if not callable(handler) or inspect.iscoroutinefunction(handler):
             raise TypeError("handler: must be a plain function; coroutine functions are for grapevine.Node")
-        threads = concurrent.futures.ThreadPoolExecutor(
-            native.number("concurrency", concurrency, 1, 1024), "grapevine-handler"
-        )
-
-        async def on_thread(message: grapevine.Message) -> Buffer | None:
-            context = contextvars.copy_context()
-            return await asyncio.get_running_loop().run_in_executor(threads, lambda: context.run(handler, message))
-
-        return self._open(lambda: self._node.serve(on_thread, name, concurrency=concurrency, backlog=backlog))
+        threads = OnThreads(handler, native.number("concurrency", concurrency, 1, 1024))
+        return self._open(lambda: self._node.serve(threads, name, concurrency=concurrency, backlog=backlog))
 
     def _open(self, make: Callable[[], grapevine.Resource]) -> Resource:
         return Resource(self._runner, self._runner.call(make))
@@ -253,10 +189,18 @@ class Node:
         return self._open(lambda: self._node.forward(address, name))
 
     def publish(
-        self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
+        self,
+        topic: str,
+        data: Buffer,
+        *,
+        headers: Mapping[str, str] | None = None,
+        copies: int = 0,
+        timeout: float | None = None,
     ) -> grapevine.Position:
-        """Appends an event to this node's log, and waits until it is stored."""
-        return self._runner.wait(lambda: self._node.publish(topic, data, headers=headers, copies=copies))
+        """Appends an event to this node's log, and waits until it is stored, for at most `timeout` seconds."""
+        return self._runner.wait(
+            lambda: self._node.publish(topic, data, headers=headers, copies=copies, timeout=timeout)
+        )
 
     def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:
         """Subscribes to the topics that match."""

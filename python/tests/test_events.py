@@ -99,3 +99,21 @@ async def test_a_quota_is_an_error():
         with pytest.raises(grapevine.Error, match="quota") as failure:
             await node.publish("t/a", bytes(100_000))
         assert failure.value.code == "exhausted"
+
+
+async def test_a_publisher_that_ends_at_once_is_still_read():
+    async with mesh(2) as (reader, publisher):
+        first = asyncio.create_task(anext(reader.subscribe("t/**", start="start")))
+        await publisher.publish("t/a", b"only")
+        await publisher.close()
+        assert (await first).data == b"only"
+
+
+async def test_a_publication_that_gives_up_waiting_for_room_holds_up_nobody():
+    async with mesh(1) as (node,):
+        uncopied = [await node.publish_async("t/a", bytes(15 << 20), copies=1) for _ in range(4)]
+        with pytest.raises(grapevine.DeadlineError, match="not stored"):
+            await node.publish("u/a", bytes(15 << 20), timeout=0.05)
+        await node.publish("u/a", b"small")
+        for each in uncopied:
+            each.cancel()

@@ -165,6 +165,7 @@ async def test_a_node_without_its_seed_says_so():
     (lambda node: node.publish("t/a", b"", headers={"n": 1}), TypeError, r"headers\['n'\]"),
     (lambda node: node.subscribe("t/**", start="soon"), ValueError, "start: "),
     (lambda node: node.subscribe("t/**", cursor="junk"), ValueError, "cursor"),
+    (lambda node: node.serve(echo, "thumbs"), ValueError, "served as '/thumbs'"),
     (lambda node: node.serve(None), TypeError, "handler: "),
     (lambda node: grapevine.Node(type="t", sedes=["x"], **LOCAL).start(), ValueError, "sedes: is no setting"),
     (lambda node: grapevine.Node(type="t", seeds=[b"x"], **LOCAL).start(), TypeError, "seeds: must be str"),
@@ -189,3 +190,17 @@ async def test_the_current_span_goes_along():
             await client.publish("t/a", b"")
         assert await client.request(server.name, b"") == b"0"
         assert (await anext(events)).headers == {"traceparent": f"00-{77:032x}-{5:016x}-01"}
+
+
+async def test_a_service_is_reached_before_the_directory_shows_it():
+    async with mesh(["client", "server"]) as (client, server):
+        server.serve(echo, "/new")
+        assert await client.request("test.server/new", b"x") == b"x"
+
+
+def test_a_node_is_closed_from_a_later_loop():
+    node = grapevine.Node(type="t", **LOCAL)
+    asyncio.run(node.start())
+    asyncio.run(node.close())
+    with pytest.raises(grapevine.ClosedError):
+        node.members()

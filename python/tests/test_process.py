@@ -70,6 +70,48 @@ def test_the_blocking_face(grapevine_mesh):
         grapevine.blocking.Node(mesh="No", type="t")
 
 
+@pytest.mark.parametrize("raised", [SystemExit, StopIteration])
+def test_whatever_a_blocking_handler_raises_fails_only_its_request(grapevine_mesh, raised):
+    def handler(message):
+        if message.data:
+            raise raised
+    node, = grapevine_mesh(1)
+    node.serve(handler)
+    with pytest.raises(grapevine.DeliveryError, match="handler_failed"):
+        node.send(node.name, b"raise")
+    node.send(node.name, b"")
+
+
+@pytest.mark.parametrize("program", ["""
+    import signal
+    for n in range(1, 50):  # A signal handler closes the node in the middle of a call.
+        node = grapevine.blocking.Node(**LOCAL)
+        signal.signal(signal.SIGALRM, lambda *_: node.close())
+        signal.setitimer(signal.ITIMER_REAL, n / 5000)
+        try:
+            while True: node.publish("t/a", b"")
+        except grapevine.ClosedError: pass
+""", """
+    import atexit
+    @atexit.register
+    def late():
+        if events.cursor == before: os._exit(3)
+        node.close()
+    node = grapevine.blocking.Node(**LOCAL)
+    node.publish("t/a", b"")
+    events = node.subscribe("t/**", start="start")
+    before = events.cursor
+    next(events)
+""", """
+    node = grapevine.blocking.Node(**LOCAL)
+    node.serve(lambda message: None)
+    threading.Thread(target=lambda: [threading.main_thread().join(), node.send(node.name, b"")]).start()
+"""], ids=["signal", "atexit", "after_main"])
+def test_a_blocking_node_works_at_awkward_moments(program):
+    with Child(program) as child:
+        assert child.end() == (0, "")
+
+
 @pytest.mark.parametrize("program", [
     "node = grapevine.blocking.Node(**LOCAL); node.wait_for('test.node'); say(node.name); input()",
     "node = grapevine.Node(**LOCAL)\n"

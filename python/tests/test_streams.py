@@ -43,6 +43,7 @@ async def test_a_reader_that_does_not_read_holds_its_writer_back():
             writer.write(b"%d" % len(await reader.read()))
         server.serve_streams(count)
         reader, writer = await client.open_connection(server.name)
+        assert writer.get_extra_info("peer_id") == server.id
         written = 0
         with pytest.raises(asyncio.TimeoutError):
             while written < 64 << 20:

@@ -1,5 +1,6 @@
 #include "capi/node_thread.hpp"
 
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <map>
@@ -44,6 +45,7 @@ public:
 
     std::mutex mutex;
     Nodes nodes;
+    std::atomic<unsigned> stopping{0};  // Nodes that have left the table, and whose threads still run.
 
 private:
     NodeTable() {
@@ -63,6 +65,7 @@ private:
     static void after_fork_in_child() {
         io::after_fork_in_child();
         get().of_parent_.merge(get().nodes);
+        get().stopping = 0;
         get().mutex.unlock();
     }
     // Else they would run on while the libraries that they use are torn down.
@@ -74,6 +77,8 @@ private:
             node->begin_to_stop();
         for (const auto& [handle, node] : open)
             node->stop();
+        while (const unsigned others = get().stopping)
+            get().stopping.wait(others);
     }
 
     Nodes of_parent_;
@@ -147,9 +152,12 @@ void stop_node(grapevine_node node) {
     NodeTable& table = NodeTable::get();
     std::unique_lock lock(table.mutex);
     const auto taken = table.nodes.extract(node);
-    lock.unlock();
     if (!taken) throw no_such(node);
+    ++table.stopping;
+    lock.unlock();
     taken.mapped()->stop();
+    --table.stopping;
+    table.stopping.notify_all();
 }
 
 }  // namespace grapevine::capi

@@ -10,8 +10,10 @@ void Reporter::add(Item item) {
 }
 
 Operation::~Operation() {
-    if (!is_finished_)
-        fail({GRAPEVINE_CLOSED, "the node has stopped, or the handle was closed, before the operation ended"});
+    if (is_finished_) return;
+    finish({.code = GRAPEVINE_CLOSED,
+            .flags = flag_if(GRAPEVINE_MAYBE_HANDLED, charge_.lane == Lane::messages),
+            .data = "the node has stopped, or the handle was closed, before the operation ended"});
 }
 
 void Operation::finish(Item done) {

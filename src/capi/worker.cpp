@@ -26,7 +26,8 @@ Item item_of(const telemetry::LogRecord& record) {
 
 }  // namespace
 
-Worker::Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings) : loop_(loop), reporter_(loop, mailbox) {
+Worker::Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings)
+    : loop_(loop), reporter_(loop, mailbox), has_seeds_(!settings.options.seeds.empty()) {
     io::Log& log = loop.runtime().log();
     settings.configure(log);
     if (settings.logs_to_queue)
@@ -47,7 +48,13 @@ Node& Worker::node() {
 void Worker::leave() {
     if (std::exchange(is_leaving_, true)) return;
     loop_.after(kLingerMax, [this] { say_goodbye(); });
-    linger_.reset();
+    // Subscribers pull, and need a moment to learn of a new publisher. A program that publishes and ends gives them
+    // that.
+    const Clock::duration left = last_uncopied_ + kLingerMax - Clock::now();
+    if (left > left.zero() && (has_seeds_ || node_->directory().size() > 1))
+        loop_.after(left, [this] { linger_.reset(); });
+    else
+        linger_.reset();
 }
 
 void Worker::say_goodbye() {
@@ -111,6 +118,7 @@ bool Worker::try_publish(const Publication& publication) {
 }
 
 void Worker::publish(Publication publication) {
+    if (publication.options.copies == 0) last_uncopied_ = Clock::now();
     const std::string_view tenant = std::string_view(publication.topic).substr(0, publication.topic.find('/'));
     if (!unpublished_.contains(tenant) && try_publish(publication)) return;
     auto& waiting = unpublished_[std::string(tenant)];

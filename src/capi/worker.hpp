@@ -81,6 +81,8 @@ private:
     // Owned here until the node begins to leave, and by all that it then waits for. The last owner lets it go on.
     std::shared_ptr<void> linger_;
     std::weak_ptr<void> lingering_;
+    bool has_seeds_;
+    Clock::time_point last_uncopied_{};  // When an event was last published that does not wait for keepers.
     std::map<Handle, StreamBuffer::Ptr> streams_;
     std::map<Handle, std::unique_ptr<EventReader>> readers_;
     std::map<Handle, std::function<void()>> closers_;  // Of all other handles.

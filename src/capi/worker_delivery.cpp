@@ -64,13 +64,17 @@ void Worker::send(const OperationPtr& operation, Sending sending, const std::str
                   const DeliveryOptions& options) {
     Node& sender = node();
     const auto entry = sent_.emplace(operation->tag(), MessageId{});
-    const auto done = [this, operation, entry, sending, name](const Delivery& delivery) {
+    // Owned by both callbacks of a stream. The first learns who has taken it, and the second reports that.
+    const auto peer = sending == Sending::connect ? std::make_shared<std::string>() : nullptr;
+    const auto done = [this, operation, entry, peer, name](const Delivery& delivery) {
         sent_.erase(entry);
-        const bool has_opened = sending == Sending::connect && delivery.ending == Delivery::Ending::acknowledged;
-        if (!has_opened) operation->finish(done_of(delivery, name));
+        if (peer && delivery.ending == Delivery::Ending::acknowledged)
+            *peer = delivery.peer_id;
+        else
+            operation->finish(done_of(delivery, name));
     };
-    const auto opened = [this, operation](StreamBuffer::Ptr stream) {
-        operation->finish({.handle = open(std::move(stream))});
+    const auto opened = [this, operation, peer](StreamBuffer::Ptr stream) {
+        operation->finish({.handle = open(std::move(stream)), .peer = *peer});
     };
     const auto sent = sending == Sending::connect
                           ? sender.open_stream(name, options.deadline, StreamBuffer::listener(opened), done)
