@@ -198,6 +198,16 @@ def reads_who_may_use_it_again(home):
         assert program.end() == 0
 
 
+def a_node_whose_former_port_of_tcp_is_taken_serves_at_another(home):
+    words = "node", "--mesh", "m", "--type", "t", "--serve-relay", "--bind", "127.0.0.1:0", "--data-dir", home / "n"
+    with cli.Program(home, *words) as node:
+        port = int(node.event("ready")["addrs"][0].rpartition(":")[2])
+        assert node.end() == 0
+    with socket.create_server(("127.0.0.1", port)), cli.Program(home, *words) as node:
+        assert node.event("ready")["addrs"] != [f"127.0.0.1:{port}"]
+        assert "is taken" in node.errors(), node.errors()
+
+
 def refuses_what_makes_no_sense(home):
     public = home / "public"
     public.write_text("token secret\n")
@@ -211,6 +221,7 @@ def refuses_what_makes_no_sense(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([forwards_datagrams, who_does_not_read_harms_nobody, who_floods_harms_nobody, answers_requests,
+    sys.exit(cli.main([a_node_whose_former_port_of_tcp_is_taken_serves_at_another,
+                       forwards_datagrams, who_does_not_read_harms_nobody, who_floods_harms_nobody, answers_requests,
                        greets_known_versions_only, speaks_tls, idle_connections_lock_nobody_out,
                        reads_who_may_use_it_again, refuses_what_makes_no_sense]))

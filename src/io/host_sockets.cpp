@@ -49,21 +49,23 @@ base::Status Host::open_default_sockets(const HostConfig& config) {
     return {};
 }
 
+// A relay listens at the same port of TCP, which the kernel does not look at when it binds one of UDP.
 base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& config) {
     for (const base::SocketAddr& former : config.former) {
         const bool same_place = former.family == addr.family && former.ip == addr.ip;
         const auto ours = bound();
         if (addr.port != 0 || !same_place || std::find(ours.begin(), ours.end(), former) != ours.end()) continue;
-        const base::Status bound_again = bind_socket(former);
-        if (bound_again) return {};
-        if (bound_again.error().code != base::ErrorCode::busy)
-            continue;  // There is no such address, or no IPv6, any more.
+        if (!config.serve_relay || !is_taken_for_relay(former)) {
+            const base::Status bound_again = bind_socket(former);
+            if (bound_again) return {};
+            if (bound_again.error().code != base::ErrorCode::busy)
+                continue;  // There is no such address, or no IPv6, any more.
+        }
         runtime_.log().write(LogLevel::warn, "host",
                              "%s, where this node listened before, is taken: it gets another port, which older tickets "
                              "do not name",
                              former.text().c_str());
     }
-    // A relay listens at the same port of TCP, which the kernel does not look at when it chooses one of UDP.
     for (int tries = kPortTries; addr.port == 0 && config.serve_relay && tries > 1; --tries) {
         if (auto status = bind_socket(addr); !status || !is_taken_for_relay(bound().back())) return status;
         sockets_.pop_back();
