@@ -11,7 +11,7 @@ import cli_support as cli
 PYTHON = os.environ.get("GRAPEVINE_PYTHON", "/usr/bin/python3")  # Debian's has pytest and mypy, by scripts/setup.
 
 with tempfile.TemporaryDirectory(prefix="gv-") as home:
-    env = dict(cli.clean_environment(home), PYTHONPATH=os.path.abspath("python"),
+    env = dict(cli.clean_environment(home), PYTHONPATH=os.path.abspath("python"), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1",
                GRAPEVINE_LIBRARY=str(cli.BIN.resolve().parent / "lib/libgrapevine.so"))
     commands = (["mypy", "--strict", "--cache-dir", home, "python/grapevine", "examples/python/worker_pool.py",
                  "examples/python/sensor.py"],

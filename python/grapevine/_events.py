@@ -48,11 +48,8 @@ def _complain(told: Notification) -> None:
         log.warning("subscription at %s: %s", told.holder[:10], told.text)
 
 
-def _receive(items: collections.deque[Item], done: asyncio.Event, item: Item) -> None:
-    if item.kind == native.DONE:
-        done.set()
-    else:
-        items.append(item)
+def _set(event: asyncio.Event, _: Item) -> None:
+    event.set()
 
 
 class Subscription(Resource):
@@ -65,6 +62,7 @@ class Subscription(Resource):
 
     def __init__(self, queue: Queue, pattern: str, start: Start, cursor: str | None) -> None:
         super().__init__(queue)
+        self._read_tag = queue.new_tag()
         options = native.SubscribeOptions(
             ctypes.sizeof(native.SubscribeOptions),
             _from_ms(start),
@@ -73,8 +71,11 @@ class Subscription(Resource):
         self._items: collections.deque[Item] = collections.deque()
         self._count = 0  # Of the items that were returned.
         self._last_cursor = ""
-        self._reading: asyncio.Event | None = None  # Is set when the read under way has ended.
+        self._has_read = asyncio.Event()  # It is clear while a read is under way.
+        self._has_read.set()
         self._handle = native.opened(native.subscribe, queue.node, native.text("pattern", pattern), options)
+        self._is_open = True
+        queue.inboxes[self._read_tag] = self._items
 
     @property
     def cursor(self) -> str:
@@ -84,12 +85,15 @@ class Subscription(Resource):
         and each event takes effect exactly once. After an exception in your loop, it includes the event that was not
         finished. It can still be read after closing.
         """
-        if self._handle:
-            text = ctypes.c_void_p()
-            native.check(native.cursor(self._queue.node, self._handle, self._count, text))
-            self._last_cursor = ctypes.string_at(text).decode()
-            native.free(text)
-        return self._last_cursor
+        text = ctypes.c_void_p()
+        failed = native.cursor(self._queue.node, self._handle, self._count, text)
+        if failed and not self._handle:
+            native.free(failed)
+            return self._last_cursor
+        native.check(failed)
+        cursor = ctypes.string_at(text).decode()
+        native.free(text)
+        return cursor
 
     @property
     def buffered(self) -> int:
@@ -103,42 +107,45 @@ class Subscription(Resource):
         ]
 
     def close(self) -> None:
+        self._is_open = False  # First, since a thread of the blocking face may be taking items.
         with contextlib.suppress(ClosedError):  # After a fork.
             self._last_cursor = self.cursor
-        super().close()
+        self.__del__()
 
     def __del__(self) -> None:
         super().close()
+        self._queue.inboxes.pop(self._read_tag, None)
 
     async def _fill(self) -> bool:
         """False: it is closed. A read fails only for that reason, or because the node is about to stop."""
-        while self._handle and not self._items:
-            if self._reading is None or self._reading.is_set():
-                tag = self._queue.new_tag()
-                if failed := native.read(self._queue.node, tag, self._handle):
+        while self._is_open and not self._items:
+            if self._has_read.is_set():
+                if failed := native.read(self._queue.node, self._read_tag, self._handle):
                     native.free(failed)
                     return False
-                self._reading = asyncio.Event()
-                self._queue.receivers[tag] = functools.partial(_receive, self._items, self._reading)
-            await self._reading.wait()
-        return bool(self._handle)
+                self._queue.receivers[self._read_tag] = functools.partial(_set, self._has_read)
+                self._has_read.clear()
+            await self._has_read.wait()
+        return self._is_open
 
     def _has_next(self) -> bool:
-        return bool(self._items and self._handle)
+        return self._is_open and bool(self._items)
 
     def _take(self) -> Notification | None:
-        if not self._items or not self._handle:
+        told = _convert(self._items[0]) if self._items else None
+        if told is None or not self._is_open:
             return None
-        told = _convert(self._items[0])
-        del self._items[0]  # No call follows, at which KeyboardInterrupt could lose what the cursor now counts.
+        del self._items[
+            0
+        ]  # There is no call from the test to the return, so neither a signal nor a thread comes between.
         self._count += 1
         return told
 
     def _take_event(self) -> Event | None:
-        while self._items and self._handle and self._items[0].kind != native.EVENT:
+        while self._is_open and self._items and self._items[0].kind != native.EVENT:
             _complain(_convert(self._items[0]))
             self._take()
-        return self._take()  # type: ignore[return-value]
+        return self._take() if self._items and self._items[0].kind == native.EVENT else None  # type: ignore[return-value]
 
     async def notifications(self) -> AsyncIterator[Notification]:
         """Each `Event`, and between them each `Gap`, `CaughtUp` and `Note`."""

@@ -103,6 +103,7 @@ class Queue:
         self._descriptor = descriptor.value
         self.new_tag = itertools.count(1).__next__
         self.receivers: dict[int, Callable[[Item], None]] = {0: self._on_own}  # DONE removes its receiver.
+        self.inboxes: dict[int, collections.deque[Item]] = {}  # Of subscriptions, for all but their DONE.
         self.messages, self.events = Backlog(), Backlog()
         self.resources: weakref.WeakSet[Resource] = weakref.WeakSet()
         self.tasks: set[asyncio.Task[None]] = set()  # Of handlers, until they end.
@@ -128,9 +129,14 @@ class Queue:
             raise
 
     def _dispatch(self) -> None:
-        items, receivers = self._items, self.receivers
+        items, receivers, inboxes = self._items, self.receivers, self.inboxes
         while items:
-            item = items.popleft()
+            item = items[0]
+            inbox = inboxes.get(item.tag) if item.kind != native.DONE else None
+            del items[0]
+            if inbox is not None:  # Since the line above there was no call, at which an interrupt could lose an event.
+                inbox.append(item)
+                continue
             receiver = receivers.pop(item.tag, None) if item.kind == native.DONE else receivers.get(item.tag)
             if receiver is not None:
                 receiver(item)

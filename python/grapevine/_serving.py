@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import ctypes
+import functools
 import inspect
 from collections.abc import Awaitable, Callable
 
@@ -27,15 +28,15 @@ class Service(Resource):
             native.number("backlog", backlog, 1, 16384),
             0,
         )
-        self._handler, self._context = handler, contextvars.copy_context()
+        self._context = contextvars.copy_context()
         self._tag = queue.new_tag()
         self._handle = native.opened(native.serve, queue.node, self._tag, native.served_name(name), options)
-        queue.receivers[self._tag] = self._on_message
+        queue.receivers[self._tag] = functools.partial(self._on_message, handler)  # Closing lets go of the handler.
 
-    def _on_message(self, item: Item) -> None:
-        self._queue.tasks.add(self._context.run(self._queue.loop.create_task, self._handle_message(item)))
+    def _on_message(self, handler: Handler, item: Item) -> None:
+        self._queue.tasks.add(self._context.run(self._queue.loop.create_task, self._handle_message(handler, item)))
 
-    async def _handle_message(self, item: Item) -> None:
+    async def _handle_message(self, handler: Handler, item: Item) -> None:
         _, handle, _, _, flags, name, peer, peer_name, data, _, _, time_ms, fields = item
         message = Message(
             data,
@@ -53,7 +54,7 @@ class Service(Resource):
             if fields:
                 for traceparent in item.values("traceparent"):
                     _tracing.adopt(traceparent)
-            work = self._handler(message)
+            work = handler(message)
             if not inspect.isawaitable(work):
                 raise TypeError("handler: must be a coroutine function (async def)")
             reply = await work

@@ -6,6 +6,7 @@
             print(event.topic, event.data)
 
 Each method is that of `grapevine.Node`, which describes it. Any thread may call them, and Ctrl-C cancels them.
+A logging handler must not, because the node logs on the thread that they wait for; put it behind a QueueHandler.
 """
 
 import asyncio
@@ -65,9 +66,10 @@ class Subscription(Resource):
         return self._resource.waiting_for()
 
     def _fill(self, timeout: float | None) -> bool:
+        seconds = None if timeout is None else max(timeout, 0.001)  # With 0, wait_for() would not even begin to read.
         try:
             return self._resource._has_next() or self._runner.wait(
-                lambda: asyncio.wait_for(self._resource._fill(), timeout)
+                lambda: asyncio.wait_for(self._resource._fill(), seconds)
             )
         except grapevine.ClosedError:
             return False

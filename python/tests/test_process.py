@@ -260,3 +260,19 @@ async def test_memory_threads_and_descriptors_stay_flat():
     print(*seen, sep="\n")
     assert seen[-1][:2] == seen[0][:2]
     assert seen[-1][2] - seen[1][2] < 8
+
+
+def test_a_cursor_is_exact_when_another_thread_closes_the_subscription(grapevine_mesh):
+    node, = grapevine_mesh(1)
+    for n in range(1500):
+        node.publish("t/a", b"%d" % n)
+    sys.setswitchinterval(1e-5)
+    try:
+        for attempt in range(40):
+            events = node.subscribe("t/a", start="start")
+            got = [next(events)]
+            threading.Timer(attempt / 20_000, events.close).start()
+            got += events
+            assert len(got) == 1500 or next(node.subscribe("t/a", cursor=events.cursor)).data == b"%d" % len(got)
+    finally:
+        sys.setswitchinterval(0.005)
