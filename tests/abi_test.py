@@ -13,7 +13,7 @@ from pathlib import Path
 import cli_support as cli
 
 HEADER = Path("include/grapevine.h").read_text()
-RELEASED = sorted(Path("tests/releases/abi").glob("*.h"))
+RELEASED = sorted(Path("tests/abi").glob("*.h"))
 FIXED = {"grapevine_bytes", "grapevine_field"}  # They are members of other structures, or in arrays.
 
 

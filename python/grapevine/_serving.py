@@ -34,7 +34,8 @@ class Service(Resource):
         queue.receivers[self._tag] = functools.partial(self._on_message, handler)  # Closing lets go of the handler.
 
     def _on_message(self, handler: Handler, item: Item) -> None:
-        self._queue.tasks.add(self._context.run(self._queue.loop.create_task, self._handle_message(handler, item)))
+        work = self._handle_message(handler, item)
+        self._queue.tasks.add(self._context.run(lambda: self._queue.loop.create_task(work)))
 
     async def _handle_message(self, handler: Handler, item: Item) -> None:
         _, handle, _, _, flags, name, peer, peer_name, data, _, _, time_ms, fields = item
