@@ -185,9 +185,11 @@ void BirthdayTraversal::end(GuessState state, const std::optional<std::uint16_t>
     running_.reset();
 }
 
-// The easy side learns by it that it has hit.
+// The easy side learns by it that it has hit. A late offer can begin a second attempt just after the hard side's hit;
+// that one has not missed, which would put off the next for missed_wait.
 void BirthdayTraversal::on_direct(const base::EndpointId& id) {
-    if (running_ && running_->peer == id) end(running_->from_side_ports ? GuessState::missed : GuessState::hit);
+    if (running_ && running_->peer == id)
+        end(running_->from_side_ports && !kept_path(id) ? GuessState::missed : GuessState::hit);
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
     peer->prepare_at.reset();
