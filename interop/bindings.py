@@ -13,7 +13,7 @@ import peers
 from harness import Failure
 
 ROOT = peers.HERE.parent
-CLIENTS = ("nats-py==2.9.0", "kafka-python>=2.2,<4", "pytest", "opentelemetry-api")
+CLIENTS = ("nats-py==2.17.0", "kafka-python==3.0.13", "pytest", "opentelemetry-api")
 PYTHON_CASES = ("readme", "worker_pool", "sensor")
 # Debian's own tools need these. They are removed from the bare root, so that the wheel cannot use them.
 NOT_IN_BARE_ROOT = ("gnutls", "nettle", "hogweed", "gmp", "idn2", "unistring", "tasn1", "p11-kit", "stdc++")
@@ -41,7 +41,8 @@ def wheel(preset):
     """The wheel, and a folder with those of the clients."""
     folder = peers.CACHE / f"wheel-{preset}"
     shutil.rmtree(folder, ignore_errors=True)
-    clients = engines.fetched("python-clients", lambda into: [sys.executable, "-m", "pip", "download", "--dest", into, *CLIENTS])
+    clients = engines.fetched("python-clients", lambda into: [sys.executable, "-m", "pip", "download", "--only-binary=:all:",
+                                                              "--dest", into, *CLIENTS])
     return Path(must(ROOT / "scripts/wheel", "--preset", preset, "--out", folder).splitlines()[-1]), clients
 
 

@@ -143,6 +143,9 @@ TEST(CApi, ThreadsShareANodeAndStoppingWakesThem) {
 }
 
 TEST(CApi, WithoutDescriptorsStartingFailsAtEachStep) {
+#ifdef __SANITIZE_ADDRESS__
+    GTEST_SKIP() << "the sanitizer needs a pipe to check the type of an exception";
+#endif
     EXPECT_EQ(start_with({"mesh=m", "type=t", "bind=127.0.0.1:0"}), "");
     rlimit before{};
     ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
