@@ -3,10 +3,11 @@
 import asyncio
 import gc
 import inspect
+import os
 
 import pytest
 
-PATIENCE = 120
+PATIENCE = 900 if os.environ.get("GRAPEVINE_LONG") else 120
 
 
 @pytest.hookimpl(tryfirst=True)

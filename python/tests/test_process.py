@@ -1,6 +1,6 @@
 """The blocking face, and what happens to the process around a node: signals, fork, exit, a busy interpreter.
 
-GRAPEVINE_LONG=1 gives the last two tests their full size.
+GRAPEVINE_LONG=1 gives the tests of a busy interpreter and of leaks their full size.
 """
 
 import asyncio
