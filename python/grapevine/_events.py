@@ -135,17 +135,18 @@ class Subscription(Resource):
         told = _convert(self._items[0]) if self._items else None
         if told is None or not self._is_open:
             return None
-        del self._items[
-            0
-        ]  # There is no call from the test to the return, so neither a signal nor a thread comes between.
+        # There is no call from the test to the return, so neither a signal nor another thread comes between.
+        del self._items[0]
         self._count += 1
         return told
 
     def _take_event(self) -> Event | None:
-        while self._is_open and self._items and self._items[0].kind != native.EVENT:
+        while self._is_open and self._items:
+            if self._items[0].kind == native.EVENT:
+                return self._take()  # type: ignore[return-value]
             _complain(_convert(self._items[0]))
             self._take()
-        return self._take() if self._items and self._items[0].kind == native.EVENT else None  # type: ignore[return-value]
+        return None
 
     async def notifications(self) -> AsyncIterator[Notification]:
         """Each `Event`, and between them each `Gap`, `CaughtUp` and `Note`."""

@@ -204,3 +204,13 @@ def test_a_node_is_closed_from_a_later_loop():
     asyncio.run(node.close())
     with pytest.raises(grapevine.ClosedError):
         node.members()
+
+
+async def test_a_running_handler_outlives_its_service():
+    async with mesh(2) as (client, server):
+        async def last(_):
+            service.close()
+            server.members()  # The node has stopped serving by now.
+            return b"last"
+        service = server.serve(last)
+        assert await client.request(server.name, b"") == b"last"
