@@ -185,8 +185,9 @@ void grapevine_free(const void* memory);
 /* ---- Nodes */
 
 /* Starts a node, which begins to look for its mesh. `settings` ends with NULL. Each is "KEY=VALUE", with the keys of
- * the configuration file (docs/c.md); repeat a key to give a list. "mesh" and "type" are required. Without "data_dir",
- * nothing is kept. The log goes to stderr, unless there is "log_to=queue". */
+ * the configuration file (docs/c.md); repeat a key to give a list. "mesh" and "type" are required, or else "token" from
+ * `grapevine invite`; then it waits up to "join_timeout" (30 s) to be admitted. Without "data_dir", nothing is kept.
+ * The log goes to stderr, unless there is "log_to=queue". */
 grapevine_error* grapevine_start(const char* const* settings, grapevine_node* node);
 
 /* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 4 s. It first waits up to 2 s for events that are not

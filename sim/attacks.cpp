@@ -11,6 +11,7 @@
 #include "wire/delivery.hpp"
 #include "wire/digest.hpp"
 #include "wire/event_frames.hpp"
+#include "wire/join_token.hpp"
 #include "wire/mesh.hpp"
 #include "wire/summary.hpp"
 
@@ -111,6 +112,21 @@ void invent_mesh(HostilePeer& peer, HostileLink& link) {
     speak_for("invented" + std::to_string(peer.campaign.rng.below(100)), peer, link);
 }
 
+// Applies with a random secret, and an invitation that only seems to be the node's.
+void guess_token(HostilePeer& peer, HostileLink& link) {
+    wire::JoinToken token;
+    peer.campaign.rng.fill(token.secret);
+    token.invitation = *wire::sign_invitation(peer.key, {peer.campaign.mesh,
+                                                         "stranger",
+                                                         {},
+                                                         wire::kExpiryMax,
+                                                         {peer.address},
+                                                         wire::invitation_key(token.secret).id()});
+    std::ranges::copy(link.node.bytes, token.invitation.envelope.begin() + 1);
+    const base::Bytes application = wire::sign_application(token, peer.key.id(), wire::Lifetime::lasting);
+    peer.ask(link, wire::encode(wire::Hello{1, peer.campaign.mesh, "stranger", 1, application}));
+}
+
 void ask_for_echoes(HostilePeer& peer, HostileLink& link) {
     for (int echo = 0; echo < 8; ++echo)
         peer.ask(link, wire::encode(wire::Echo{base::Bytes(wire::kEchoMax, 'x')}));
@@ -172,6 +188,7 @@ constexpr std::array kAttacks{
     Attack{"unread-events", Speaks::mesh, Aims::first_node, Reads::no_streams, kAlways, introduce, ask_for_events},
     Attack{"unread-gossip", Speaks::gossip, Aims::first_node, Reads::no_streams, kAlways, join, graft},
     Attack{"gaps", Speaks::mesh, Aims::first_node, Reads::all, kAlways, introduce, leave_gaps},
+    Attack{"guess-token", Speaks::mesh, Aims::first_node, Reads::all, kAlways, guess_token, guess_token},
     Attack{"garble", Speaks::both, Aims::any_node, Reads::gossip, kLater, introduce, garble},
 };
 

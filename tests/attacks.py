@@ -44,6 +44,7 @@ ATTACKS = {
     "unread-events": (24, 20, False),
     "unread-gossip": (2, 20, False),
     "gaps": (24, 100, False),
+    "guess-token": (100, 300, True),
     "garble": (20, 100, False),
 }
 

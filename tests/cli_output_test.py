@@ -26,13 +26,14 @@ ASKING = {
     "netcheck": ["netcheck"], "log-level": ["log-level"], "services": ["services"], "connections": ["connections"],
     "expose": ["expose"], "forward": ["forward"],
     "resolve": ["resolve", "NAME"], "ping": ["ping", "NAME", "--count", "1"],
-    "topics": ["topics"],
+    "topics": ["topics"], "invite": ["invite"], "invites": ["invites"], "members": ["members"], "peers": ["peers"],
 }
 # ... and those that need a cluster, a collector, a peer or a file more. Their help stands for them: all write alike.
 BY_HELP = {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events", "node", "serve", "send", "request",
            "why", "bench", "collect", "console", "top", "trace ls", "trace show", "boot", "spans", "metrics", "gossip",
            "listen", "connect", "relay", "lab nat", "ticket show", "mesh show", "mesh give", "mesh trust", "mesh distrust",
-           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub"}
+           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "init", "join", "remove", "peer",
+           "mesh delegate"}
 
 
 def to_full_disk(home, words, stdout="/dev/full"):
@@ -77,7 +78,7 @@ def helps_and_lone_commands(home):
 
 
 def commands_that_ask_a_node(home):
-    with cli.Program(home, "--mesh", "m", "--bind", "127.0.0.1:0", program="broker") as node:
+    with cli.Program(home, "init", "m", "--bind", "127.0.0.1:0") as node:
         name = json.loads(node.line())["name"]
         for words in ASKING.values():
             words = [name if word == "NAME" else word for word in words]

@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 
 import cli_support as cli
+from join_support import Hosts
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGES = cli.BIN.parent / "share" / "grapevine" / "console" / "index.html"
@@ -51,6 +52,21 @@ def topics_and_their_tail(home):
     run(home, "e2e/topics.mjs", flow="--events")
 
 
+def members_are_invited_and_removed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        laptop = hosts.join(hub, "laptop")
+        with cli.Program(hub.home, "console", "--listen", "127.0.0.1:0", "--store", home / "store", "--json", "--bind",
+                         "127.0.0.1:0", "--join", hub.say("invite", "--type", "console")) as console:
+            url, _, token = json.loads(console.line(30))["link"].partition("/#token=")
+            drive(home, ["e2e/members.mjs"], GRAPEVINE_CONSOLE=url, GRAPEVINE_TOKEN=token)
+            assert "home.console." in hub.say("ls")
+        assert laptop.id not in hub.known()
+        audit = (home / "store" / "audit.log").read_text()
+        assert [json.loads(line)["what"] for line in audit.splitlines()] == ["invite", "withdraw", "remove"], audit
+        assert "gvinvite" not in audit, audit
+
+
 def what_it_says_is_true(home):
     run(home, "e2e/soak.mjs", SOAK_S)
 
@@ -62,4 +78,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--soak"]:
         SOAK_S = sys.argv[2]
         sys.exit(cli.main([what_it_says_is_true]))
-    sys.exit(cli.main([every_page_and_action, topics_and_their_tail, what_it_says_is_true]))
+    sys.exit(cli.main([every_page_and_action, topics_and_their_tail, members_are_invited_and_removed, what_it_says_is_true]))

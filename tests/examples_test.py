@@ -20,6 +20,7 @@ import sys
 from pathlib import Path
 
 import cli_support as cli
+from join_support import Hosts
 
 EXAMPLES, LIB = Path("examples").resolve(), cli.BIN.parent.resolve() / "lib"
 PYTHON = os.environ.get("GRAPEVINE_PYTHON", sys.executable)
@@ -85,12 +86,16 @@ def rust(home):
 
 
 def readme(home):
-    for page in ("README.md", "python/README.md"):
-        with broker(home) as ticket:
-            program = re.search(r"```python\n(.*?)```", Path(page).read_text(), re.DOTALL)[1]
-            (home / "main.py").write_text(program.replace("endpointab...", ticket))
-            with cli.Program(home, "-u", home / "main.py", program=PYTHON, env=ENV) as example:
-                assert [example.line(30), example.line(30)] == ["b'hello'", "acme/orders b'one bicycle'"], page
+    def run(page, placeholder, value):
+        program = re.search(r"```python\n(.*?)```", Path(page).read_text(), re.DOTALL)[1]
+        (home / "main.py").write_text(program.replace(placeholder, value))
+        with cli.Program(home, "-u", home / "main.py", program=PYTHON, env=ENV) as example:
+            assert [example.line(30), example.line(30)] == ["b'hello'", "acme/orders b'one bicycle'"], page
+
+    with broker(home) as ticket:
+        run("python/README.md", "endpointab...", ticket)
+    with Hosts(home) as hosts:
+        run("README.md", "gvinvite...", hosts.init("mesh1", "--type", "broker").say("invite", "--type", "worker"))
 
 
 def worker_pool(home):

@@ -46,6 +46,20 @@ def nodes_are_services(home):
         cli.wait_until(lambda: first["id"] in listed(), 20, "the same node is back")
 
 
+def the_node_of_init_is_the_default_service(home):
+    with systemd_support.Systemd(home) as system:
+        as_root = "env", "-i", "HOME=/root", "XDG_RUNTIME_DIR=/run/programs-root", "/run/programs/grapevine"
+        system.run("mkdir", "-m", "700", "/run/programs-root")
+        # It is ended as soon as it has printed its line.
+        code, out, err = system.run("bash", "-c", 'coproc "$@"; pid=$COPROC_PID; read -r line <&"${COPROC[0]}"; echo "$line"; kill $pid; wait $pid',
+                                    "bash", *as_root, "init", "home", "--bind", "127.0.0.1:0")
+        assert code == 0, err
+        started(system, "grapevine@default")
+        code, listed, err = system.run(*as_root, "members")
+        assert code == 0 and json.loads(out)["name"] in listed, (listed, err)
+        assert system.run(*as_root, "invite")[1].startswith("gvinvite")
+
+
 def the_console_sees_them(home):
     with systemd_support.Systemd(home) as system:
         (system.settings / "a.env").write_text(NODE)
@@ -90,5 +104,5 @@ if __name__ == "__main__":
     if not systemd_support.usable():
         print("skipped: needs root, systemd and namespaces of its own")
         sys.exit(77)
-    sys.exit(cli.main([nodes_are_services, the_console_sees_them, one_that_hangs_is_started_again,
+    sys.exit(cli.main([nodes_are_services, the_node_of_init_is_the_default_service, the_console_sees_them, one_that_hangs_is_started_again,
                        a_wrong_setting_is_not_tried_for_ever]))

@@ -32,8 +32,8 @@ struct ForwardingOptions {
 };
 
 struct NodeOptions {
-    std::string mesh{};  ///< Mandatory. [a-z0-9][a-z0-9-]{0,62}
-    std::string type{};  ///< Mandatory. The same rule.
+    std::string mesh{};  ///< Mandatory, unless there is a `token`. [a-z0-9][a-z0-9-]{0,62}
+    std::string type{};  ///< Likewise.
     /// Tickets, "<64 hex>@<ip:port>", "<64 hex>@<host:port>", or only "<64 hex>" if there is a way to find it, such as
     /// `mdns`. Tried for ever.
     std::vector<std::string> seeds{};
@@ -114,6 +114,18 @@ struct NodeOptions {
     bool dumbpipe = false;
     ForwardingOptions forwarding{};
     EventLogOptions events{};
+    /// Joins a closed mesh, as `grapevine invite` prints it (docs/closed-meshes.md). It gives mesh, type, authority and
+    /// a seed. Unless `data_dir` has a ticket already, Node::start() waits for the issuer's answer, and no other node
+    /// on its loop runs meanwhile. Without `data_dir`, each start uses the token again. It is a secret, and is never
+    /// logged.
+    ///
+    /// Errors of Node::start(): invalid (cut short, mistyped, or for another mesh or type), denied (used up, expired or
+    /// withdrawn), failed (no answer), busy (another node lives in `data_dir`).
+    std::string token{};
+    std::chrono::milliseconds join_timeout{30000};
+    /// With `token`: the mesh forgets this node when it leaves, and does not renew its ticket once it has expired. That
+    /// is so without `data_dir`, too.
+    bool ephemeral = false;
 };
 
 /// One row of the directory: a node as this node knows it.

@@ -14,7 +14,7 @@ from . import _tracing
 from ._errors import ClosedError, DeadlineError, Error, InvalidError
 from ._events import Start, Subscription
 from ._native import Buffer, Item
-from ._queue import Queue, Resource, log
+from ._queue import Queue, Resource, log, start_in_thread
 from ._serving import Handler, Service
 from ._streams import Listener, StreamHandler, connected
 from ._types import Issue, Member, MemberChange, Position
@@ -144,6 +144,8 @@ class Node:
     that started it. In the child of a fork it is closed; start a new one there.
 
     mesh, type: its name is "MESH.TYPE.HEX". Both are of a-z, 0-9 and "-".
+    token: joins a closed mesh, in place of mesh, type and seeds: the text from `grapevine invite`, or a file with it.
+        With `data_dir` it is used once; without, at each start, and the mesh forgets the node when it leaves.
     seeds: tickets of nodes to join through (`Node.ticket`, or from `grapevine status`). The first node has none.
     data_dir: keeps its key and its events, and lets the `grapevine` command find it. Without one, it is a new node
         after each start, and its events are only in memory and go with it.
@@ -157,15 +159,16 @@ class Node:
     def __init__(
         self,
         *,
-        mesh: str,
-        type: str,
+        mesh: str | None = None,
+        type: str | None = None,
+        token: str | os.PathLike[str] | None = None,
         seeds: Iterable[str] = (),
         data_dir: str | os.PathLike[str] | None = None,
         bind: str | Iterable[str] = (),
         **settings: Setting,
     ) -> None:
-        named = [("mesh", mesh), ("type", type), ("seeds", seeds), ("data_dir", data_dir), ("bind", bind)]
-        self._settings = native.flatten([*named, *settings.items()])
+        named = {"mesh": mesh, "type": type, "token": token, "seeds": seeds, "data_dir": data_dir, "bind": bind}
+        self._settings = native.flatten([*named.items(), *settings.items()])
         self._rules: list[list[tuple[str, object]]] = [[pair for pair in self._settings if pair[0] in _RULES]]
         self._queue: Queue | None = None
         self._was_started = False
@@ -174,13 +177,17 @@ class Node:
         """Starts the node, once. It goes on to look for its mesh; messages that are sent meanwhile wait for that.
 
         Raises InvalidError for a wrong setting, and Error with the code "busy" if its port or data directory is in use.
+        With a token it first waits for the issuer, and raises Error with the code "denied" if the token is used up,
+        expired or withdrawn.
         """
         if self._was_started:
             raise ClosedError("the node was started before; make a new one", code="closed")
         self._was_started = True
         is_debugging = log.isEnabledFor(logging.DEBUG) and not any(key == "log" for key, _ in self._settings)
         settings = native.settings([*self._settings, ("log_to", "queue"), ("log", "debug" if is_debugging else None)])
-        self._queue = Queue(settings, asyncio.get_running_loop())
+        has_token = any(key == "token" for key, _ in self._settings)
+        node = await start_in_thread(settings) if has_token else native.opened(native.start, settings)
+        self._queue = Queue(node, asyncio.get_running_loop())
 
     async def close(self) -> None:
         """Leaves the mesh, which takes at most 6 s. A second call does nothing.

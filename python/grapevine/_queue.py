@@ -2,11 +2,13 @@
 
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
 import ctypes
 import itertools
 import logging
 import os
+import threading
 import warnings
 import weakref
 from collections.abc import Callable
@@ -34,6 +36,25 @@ def _stop_forgotten(node: int, process: int) -> None:
     if os.getpid() == process:
         native.free(native.stop(node))
         warnings.warn("unclosed grapevine.Node", ResourceWarning, stacklevel=1)
+
+
+async def start_in_thread(settings: Any) -> int:
+    """Starts a node that waits for its issuer first. If that is cancelled, the node is stopped once it is there."""
+    started: concurrent.futures.Future[int] = concurrent.futures.Future()
+    started.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            started.set_result(native.opened(native.start, settings))
+        except Error as error:
+            started.set_exception(error)
+
+    threading.Thread(target=run, name="grapevine-join", daemon=True).start()
+    try:
+        return await asyncio.wrap_future(started)
+    except asyncio.CancelledError:
+        started.add_done_callback(lambda done: done.exception() or native.free(native.stop(done.result())))
+        raise
 
 
 class Backlog:
@@ -89,10 +110,10 @@ class Backlog:
 
 
 class Queue:
-    """Starts a node. It lives while its loop reads it; after that it stops a node that was left open."""
+    """Takes over a node. It lives while its loop reads it; after that it stops a node that was left open."""
 
-    def __init__(self, settings: Any, loop: asyncio.AbstractEventLoop) -> None:
-        self.node = native.opened(native.start, settings)
+    def __init__(self, node: int, loop: asyncio.AbstractEventLoop) -> None:
+        self.node = node
         self.loop = loop
         self.is_inherited = False  # By the child of a fork.
         _queues.add(self)

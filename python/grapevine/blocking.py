@@ -97,14 +97,17 @@ class Node:
     def __init__(
         self,
         *,
-        mesh: str,
-        type: str,
+        mesh: str | None = None,
+        type: str | None = None,
+        token: str | os.PathLike[str] | None = None,
         seeds: Iterable[str] = (),
         data_dir: str | os.PathLike[str] | None = None,
         bind: str | Iterable[str] = (),
         **settings: Setting,
     ) -> None:
-        self._node = grapevine.Node(mesh=mesh, type=type, seeds=seeds, data_dir=data_dir, bind=bind, **settings)
+        self._node = grapevine.Node(
+            mesh=mesh, type=type, token=token, seeds=seeds, data_dir=data_dir, bind=bind, **settings
+        )
         self._runner = Runner(self._node)
 
     def close(self) -> None:

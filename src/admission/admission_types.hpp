@@ -56,8 +56,9 @@ struct Config {
 struct Applicant {
     base::EndpointId id;
     Use wanted = Use::member;
-    std::string_view type;  // A valid name. Without meaning for a visitor.
-    base::ByteView ticket;  // The envelope as it came; empty: none.
+    std::string_view type;    // A valid name. Of a visitor, it counts only in a peering.
+    base::ByteView ticket;    // The envelope as it came; empty: none.
+    std::string_view mesh{};  // Of which a visitor says it is a member.
 };
 
 // Yes. An open mesh's grant has neither expiry nor serial.
@@ -86,6 +87,7 @@ enum class Cause : std::uint8_t {
     revoked,
     foreign_authority,
     holders_full,
+    postdated,  // An issuer's ticket that is valid for longer than its certificate allows.
     count_,
 };
 inline constexpr std::size_t kCauses = static_cast<std::size_t>(Cause::count_);
@@ -162,8 +164,18 @@ struct OwnTicketLost {
     friend bool operator==(const OwnTicketLost&, const OwnTicketLost&) = default;
 };
 
+// The own ticket counts again: whoever had removed this node is revoked.
+struct OwnTicketRestored {
+    friend bool operator==(const OwnTicketRestored&, const OwnTicketRestored&) = default;
+};
+// A record is new here, and counts from now on.
+struct RecordTaken {
+    base::Bytes envelope;
+    friend bool operator==(const RecordTaken&, const RecordTaken&) = default;
+};
+
 using Effect = std::variant<RevocationsChanged, RevocationsRefused, Revoked, GrantExpired, GrantWithdrawn,
-                            OwnTicketEnds, OwnTicketLost>;
+                            OwnTicketEnds, OwnTicketLost, OwnTicketRestored, RecordTaken>;
 using Effects = std::vector<Effect>;
 
 struct Counters {

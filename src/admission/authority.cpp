@@ -77,11 +77,11 @@ base::Error full(const std::string& what, const std::vector<wire::RevokedTicket>
 
 base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, wire::AdmissionTicket ticket,
                                              base::WallTime wall) {
-    std::sort(ticket.types.begin(), ticket.types.end());
-    ticket.types.erase(std::unique(ticket.types.begin(), ticket.types.end()), ticket.types.end());
-    std::ranges::sort(ticket.topics);
-    ticket.topics.erase(std::unique(ticket.topics.begin(), ticket.topics.end()), ticket.topics.end());
+    wire::Rights rights = wire::normalized(ticket.rights());
+    ticket.types = std::move(rights.types);
+    ticket.topics = std::move(rights.topics);
     if (!ticket.topics.empty()) ticket.version = wire::kTopicGrantsVersion;
+    if (ticket.issuance) ticket.version = wire::kIssuedVersion;
     const std::string what = "ticket for node " + ticket.node.short_hex();
     if (const auto valid = wire::check(ticket); !valid) return tl::unexpected(said_of(what, valid.error()));
     if (has_expired(ticket.expires_unix_s, wall))
@@ -131,6 +131,7 @@ std::vector<TextRow> describe(const wire::SignedTicket& signed_ticket, base::Wal
     if (const auto at = wire::signed_at(ticket)) rows.push_back({"signed", utc_text(*at)});
     rows.push_back({"expires", expiry_text(ticket.expires_unix_s, wall)});
     rows.push_back({"serial", std::to_string(ticket.serial)});
+    if (ticket.issuance) rows.push_back({"issuer", ticket.issuer()->hex()});
     rows.push_back({"authority", signed_ticket.authority.hex()});
     return rows;
 }

@@ -32,6 +32,12 @@ std::string revocation_text(const wire::RevocationList& list, const base::Endpoi
     return until ? text + ", with every ticket that its node got until " + utc_text(*until) : text;
 }
 
+std::string removal_text(const wire::SignedRecord& record) {
+    if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&record.value.content))
+        return "is revoked with issuer " + revocation->issuer.short_hex();
+    return "is revoked: its node was removed by " + wire::signer_of(record).short_hex();
+}
+
 // What the fields of a ticket say against it.
 std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, const wire::AdmissionTicket& ticket,
                                 bool by_authority, base::WallTime wall) {
@@ -49,6 +55,16 @@ std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, 
                                         " by this node's clock, which says " + utc_text(wall.unix_ms / 1000));
     if (by_authority && rules.revoked != nullptr && wire::revokes(*rules.revoked, ticket))
         return deny(Cause::revoked, revocation_text(*rules.revoked, ticket.node));
+    if (const auto* record =
+            by_authority && rules.records != nullptr ? rules.records->voiding(rules.authority, ticket) : nullptr)
+        return deny(Cause::revoked, removal_text(*record));
+    const bool is_postdated =
+        ticket.issuance && ticket.expires_unix_s > wall.unix_ms / 1000 + wire::kClockSkewMaxS +
+                                                       ticket.issuance->certificate.value.ticket_life_s;
+    if (is_postdated)
+        return deny(Cause::postdated, "lasts until " + utc_text(ticket.expires_unix_s) +
+                                          ", longer than its issuer may grant by this node's clock, which says " +
+                                          utc_text(wall.unix_ms / 1000));
     return std::nullopt;
 }
 
@@ -69,6 +85,12 @@ tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Appli
     if (!wire::signature_holds(*ticket, &memo))
         return refuse({Cause::bad_signature, which + "is not signed by authority " + rules.authority.short_hex()});
     return *std::move(ticket);
+}
+
+tl::expected<wire::SignedTicket, Denial> examine_but_expiry(const Rules& rules, const Applicant& applicant,
+                                                            base::VerificationMemo& memo) {
+    const auto ticket = wire::read_ticket(applicant.ticket);
+    return examine(rules, applicant, {ticket ? (ticket->value.expires_unix_s - 1) * 1000 : 0}, memo);
 }
 
 }  // namespace grapevine::admission

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "admission/admission_types.hpp"
+#include "admission/records.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
@@ -16,6 +17,7 @@ struct Rules {
     std::string_view mesh;
     base::EndpointId authority;
     const wire::RevocationList* revoked = nullptr;  // Null: no list is known.
+    const Records* records = nullptr;               // Null: none.
 };
 
 // In this order, each failure with a cause of its own: size and form, mesh, id, use, type, expiry, revocation,
@@ -26,5 +28,8 @@ struct Rules {
 // bind members only.
 tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Applicant& applicant, base::WallTime wall,
                                                  base::VerificationMemo& memo);
+// The same, but a ticket that has expired passes.
+tl::expected<wire::SignedTicket, Denial> examine_but_expiry(const Rules& rules, const Applicant& applicant,
+                                                            base::VerificationMemo& memo);
 
 }  // namespace grapevine::admission

@@ -78,7 +78,7 @@ Rules Gatekeeper::rules_for(const Policy& policy, base::ByteView ticket) const {
         if (read && read->authority == *policy.second_authority) authority = read->authority;
     }
     const auto list = revocations_.find(authority);
-    return {policy.mesh, authority, list == revocations_.end() ? nullptr : &list->second.value};
+    return {policy.mesh, authority, list == revocations_.end() ? nullptr : &list->second.value, &records_};
 }
 
 base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::WallTime wall) {
@@ -95,7 +95,11 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
         return base::invalid("own ticket: mesh '" + policy.mesh + "' is closed by authority " +
                              policy.authority->short_hex() + ", so that this node needs one");
     const Applicant self{self_, Use::member, policy.type, policy.own_ticket};
-    const auto ticket = examine(rules_for(policy, policy.own_ticket), self, wall, memo());
+    const Rules rules = rules_for(policy, policy.own_ticket);
+    const auto read = wire::read_ticket(policy.own_ticket);
+    const bool is_first = policy_.mesh.empty();  // Later, an expired one must not replace a good one.
+    const auto ticket = is_first && read && read->value.issuance ? examine_but_expiry(rules, self, memo())
+                                                                 : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
     return Own{ticket->value.expires_unix_s, ticket->value.serial, ends_from(ticket->value, wall)};
 }
@@ -108,6 +112,8 @@ Decision Gatekeeper::deny(const Applicant& applicant, Denial denial) {
 
 Decision Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall) {
     if (!closed()) return Grant{applicant.wanted, {}, std::nullopt, std::nullopt};
+    if (const wire::Peering* with = applicant.wanted == Use::visitor ? peering(applicant.mesh) : nullptr)
+        return examine_peered(*with, applicant, wall);
     auto ticket = examine(rules_for(policy_, applicant.ticket), applicant, wall, memo());
     if (!ticket) return std::move(ticket.error());
     return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s, ticket->value.serial};
@@ -117,7 +123,7 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
     Decision verdict = examine_for(applicant, wall);
     if (auto* denial = std::get_if<Denial>(&verdict)) return deny(applicant, std::move(*denial));
     const Grant& grant = std::get<Grant>(verdict);
-    HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket)};
+    HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket), std::string(applicant.mesh)};
     if (holders_.put({applicant.id, applicant.wanted}, std::move(entry)) == base::Admitted::no) {
         if (closed()) return deny(applicant, {Cause::holders_full, "too many hold a grant"});
         ++counters_.unrecorded;
@@ -130,10 +136,13 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
 std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& denial) {
     std::string words(kDenialText);
     const bool could_be_told = denial.cause == Cause::wrong_use || denial.cause == Cause::wrong_type ||
-                               denial.cause == Cause::expired || denial.cause == Cause::revoked;
+                               denial.cause == Cause::expired || denial.cause == Cause::revoked ||
+                               denial.cause == Cause::postdated;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
-    if (!ticket || !trusts(ticket->authority)) return words;
+    const wire::Peering* with = peering(applicant.mesh);
+    if (!ticket || !(trusts(ticket->authority) || (with != nullptr && with->authority == ticket->authority)))
+        return words;
     const std::string subject = subject_of(applicant);  // Only the denials of judge() begin with it.
     return words + ": " + denial.message.substr(denial.message.starts_with(subject) ? subject.size() : 0);
 }
@@ -206,6 +215,7 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
     policy_ = std::move(policy);
     own_ = *own;
     if (closed()) std::erase_if(revocations_, [&](const auto& list) { return !trusts(list.first); });
+    if (other_rules && closed()) records_.keep_if([this](const wire::SignedRecord& record) { return counts(record); });
     if (other_rules) judge_again(wall, out);
     schedule(now, wall);
     return {};
@@ -213,7 +223,7 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
 
 void Gatekeeper::judge_again(base::WallTime wall, Effects& out) {
     const auto ended = holders_.remove_if([&](const Holder& holder, HolderEntry& entry) {
-        Decision verdict = examine_for({holder.id, holder.use, entry.type, entry.ticket}, wall);
+        Decision verdict = examine_for({holder.id, holder.use, entry.type, entry.ticket, entry.mesh}, wall);
         if (const auto* denial = std::get_if<Denial>(&verdict)) {
             out.emplace_back(GrantWithdrawn{holder, denial->cause});
             return true;
@@ -234,6 +244,7 @@ void Gatekeeper::on_deadline(base::TimePoint now, base::WallTime wall, Effects& 
         out.emplace_back(GrantExpired{holder});
     if (own_.expires_unix_s && has_expired(*own_.expires_unix_s, wall)) lose_own(Cause::expired, out);
     say_own_ends(wall, out);
+    records_.expire(wall);
     schedule(now, wall);
 }
 

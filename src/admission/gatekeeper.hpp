@@ -27,8 +27,13 @@
 //     expires, and OwnTicketLost reports when it has become invalid.
 // 10. As an exception, a peer whose ticket was signed by this mesh's authority is told why it is denied. It was a
 //     member, and needs to know what to ask for.
+// 11. A record counts if an authority of this mesh signed it, itself or through an issuer; or that of a peered mesh,
+//     for its own members. Each new record judges again the grants that it can affect.
+// 12. Whoever says that it is of a peered mesh needs a member's ticket of that mesh's authority, for a type that may
+//     visit. Gateways always may, because they look up names.
+// 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
 //
-// The bounds are in Config. An input costs at most one signature check; a new list or policy also walks the holders.
+// The bounds are in Config. An input costs at most two signature checks; a new list or policy also walks the holders.
 // rate_limits.hpp limits how often a peer can cause a check.
 
 #include <cstdint>
@@ -69,6 +74,13 @@ public:
     // A list as it came, from whomever.
     void on_revocations(base::ByteView envelope, Effects& out);
 
+    // A record as it came, from whomever; `learned` is when this node first had it. False: it is known, outdated or
+    // expired. Errors: it does not count here, or is false.
+    base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
+    // A member's ticket that an issuer has signed, whether it has expired or not.
+    [[nodiscard]] tl::expected<wire::SignedTicket, Denial> examine_renewable(const base::EndpointId& node,
+                                                                             base::ByteView ticket);
+
     // The mesh must be the same. What the new policy does not admit is in `out`.
     base::Status set_policy(Policy policy, base::TimePoint now, base::WallTime wall, Effects& out);
 
@@ -88,6 +100,10 @@ public:
     [[nodiscard]] const wire::SignedRevocations* revocations() const;
     // Those to say on a new link, as signed.
     [[nodiscard]] std::vector<const wire::SignedRevocations*> lists() const;
+    [[nodiscard]] const Records& records() const { return records_; }
+    // Null: this mesh has none with that one.
+    [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
+    [[nodiscard]] bool has_lost_own() const { return own_.lost; }
     [[nodiscard]] const Holders& holders() const { return holders_; }
     // Whose grants rest on tickets of this authority. Reads the ticket of every holder.
     [[nodiscard]] std::vector<Holder> admitted_by(const base::EndpointId& authority) const;
@@ -101,6 +117,7 @@ private:
         std::uint64_t ends_unix_s = 0;  // From when on it expires soon.
         bool ends_told = false;
         bool lost = false;
+        bool is_void = false;  // By a record.
     };
 
     Gatekeeper(const base::EndpointId& self, const Config& config);
@@ -111,6 +128,11 @@ private:
     [[nodiscard]] Rules rules_for(const Policy& policy, base::ByteView ticket) const;
     [[nodiscard]] base::Result<Own> check_own(const Policy& policy, base::WallTime wall);
     [[nodiscard]] Decision examine_for(const Applicant& applicant, base::WallTime wall);
+    [[nodiscard]] Decision examine_peered(const wire::Peering& peering, const Applicant& applicant,
+                                          base::WallTime wall);
+    [[nodiscard]] bool counts(const wire::SignedRecord& record) const;
+    void put_out_voided(const std::optional<base::EndpointId>& node, Effects& out);
+    void review_own(Effects& out);
     [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
     [[nodiscard]] tl::expected<wire::SignedRevocations, ListRefusal> screen(base::ByteView envelope) const;
     [[nodiscard]] bool keeps_own(const Policy& policy) const;
@@ -128,6 +150,7 @@ private:
     Own own_;
     base::VerificationMemo memo_;
     Holders holders_;
+    Records records_;
     std::map<base::EndpointId, wire::SignedRevocations> revocations_;  // By authority, of at most two.
     std::optional<base::TimePoint> check_at_;
     Counters counters_;

@@ -24,6 +24,7 @@ struct HolderEntry {
     Grant grant;
     std::string type;
     base::Bytes ticket;  // As it came, to be judged again under another policy; empty: none.
+    std::string mesh{};  // Of a visitor.
 };
 
 class Holders {

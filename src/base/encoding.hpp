@@ -34,5 +34,7 @@ Result<Bytes> base64_decode(std::string_view text);
 
 // `text` fit to be quoted in a message: control and non-ASCII bytes escaped as \xNN, cut to `limit` characters.
 std::string printable(std::string_view text, std::size_t limit = 80);
+// Without the spaces, tabs and line ends around it.
+std::string_view trimmed(std::string_view text);
 
 }  // namespace grapevine::base

@@ -71,9 +71,11 @@ NodeSettings read_settings(const char* const* settings) {
         else
             refuse(key, "must be stderr or queue");
     for (const std::string key : {"mesh", "type"})
-        if (!flags.has("--" + key)) refuse(key, "is required");
-    const cli::Settings loaded = in_terms_of_keys(cli::Settings::load(flags, log_variable, {}));
+        if (!flags.has("--" + key) && !flags.has("--token")) refuse(key, "is required");
+    const cli::Settings loaded =
+        in_terms_of_keys(cli::Settings::load(flags, log_variable, {}, cli::Settings::Home::none));
     read.options = in_terms_of_keys(loaded.node_options());
+    read.options.token = in_terms_of_keys(loaded.token());
     // The table's default is that of a disk.
     if (!flags.has("--retention-size")) read.options.events.retention_bytes = 0;
     read.configure = [loaded](io::Log& log) { configure_log(log, loaded); };

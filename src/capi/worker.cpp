@@ -27,7 +27,9 @@ Item item_of(const telemetry::LogRecord& record) {
 }  // namespace
 
 Worker::Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings)
-    : loop_(loop), reporter_(loop, mailbox), has_seeds_(!settings.options.seeds.empty()) {
+    : loop_(loop),
+      reporter_(loop, mailbox),
+      has_seeds_(!settings.options.seeds.empty() || !settings.options.token.empty()) {
     io::Log& log = loop.runtime().log();
     settings.configure(log);
     if (settings.logs_to_queue)

@@ -39,6 +39,14 @@ std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vecto
 inline constexpr cli::Flag kJsonFlag{"--json", cli::Arity::none, "", "one JSON object"};
 
 // Each in the file of its name.
+Command init_command();
+Command join_command();  // In init.cpp.
+Command invite_command();
+Command invites_command();  // In invite.cpp.
+Command members_command();
+Command remove_command();
+Command peer_command();
+Command peers_command();  // In peer.cpp.
 Command node_command();
 Command serve_command();
 Command ls_command();
@@ -72,6 +80,7 @@ Command key_show_command();
 Command ticket_show_command();
 Command mesh_create_command();
 Command mesh_admit_command();  // These two in mesh_sign.cpp.
+Command mesh_delegate_command();
 Command mesh_revoke_command();
 Command mesh_give_command();
 Command mesh_trust_command();

@@ -12,6 +12,7 @@
 #include "cli/version.hpp"
 #include "command/command.hpp"
 #include "command/shared/programs.hpp"
+#include "grapevine/node_main.hpp"
 #include "io/files/fd.hpp"
 #include "io/log/stream_writer.hpp"
 
@@ -67,8 +68,17 @@ std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vecto
     return own;
 }
 
+namespace {
+
+std::vector<Command> closed_mesh_commands() {
+    return {init_command(),        invite_command(),     join_command(),          members_command(),
+            invites_command(),     remove_command(),     peer_command(),          peers_command(),
+            mesh_create_command(), mesh_admit_command(), mesh_delegate_command(), mesh_revoke_command(),
+            mesh_give_command(),   mesh_trust_command(), mesh_distrust_command(), mesh_show_command()};
+}
+
 // An entry with only a name and a summary is a command of grapevine-tools (src/tools/program.cpp).
-std::vector<Command> all_commands() {
+std::vector<Command> other_commands() {
     return {
         {.name = "up", .summary = "boot meshes of real node processes and show them live"},
         {.name = "spawn", .summary = "start more nodes under a running grapevine up"},
@@ -118,13 +128,6 @@ std::vector<Command> all_commands() {
         key_new_command(),
         key_show_command(),
         ticket_show_command(),
-        mesh_create_command(),
-        mesh_admit_command(),
-        mesh_revoke_command(),
-        mesh_give_command(),
-        mesh_trust_command(),
-        mesh_distrust_command(),
-        mesh_show_command(),
         {.name = "lab nat", .summary = "show a mesh of real nodes behind home routers"},
         {.name = "chaos ls", .summary = "list the ways to hurt a mesh, and what is expected of it"},
         {.name = "chaos run", .summary = "hurt a running mesh once, and see who notices and whether it heals"},
@@ -136,6 +139,14 @@ std::vector<Command> all_commands() {
         config_command(),
         completion_command(all_commands),
     };
+}
+
+}  // namespace
+
+std::vector<Command> all_commands() {
+    std::vector<Command> commands = closed_mesh_commands();
+    std::ranges::move(other_commands(), std::back_inserter(commands));
+    return commands;
 }
 
 cli::CommandLine program_line(const std::vector<Command>& commands) {
@@ -202,6 +213,7 @@ int run_words(const std::vector<Command>& commands, std::span<const std::string>
 int run_program(const std::vector<Command>& commands, int argc, char** argv) {
     const std::vector<std::string> words = without_help_word({argv + std::min(argc, 1), argv + argc});
     if (const std::string word = first_word(words); is_for_tools(commands, word)) return hand_over(word, argv);
+    cli::hide_tokens(argc, argv);
     io::occupy_standard_streams();
     if (const auto enough = io::ensure_descriptors(); !enough) return cli::fail_with(enough.error());
     std::signal(SIGPIPE, SIG_IGN);

@@ -10,10 +10,10 @@
 #include <boost/json/object.hpp>
 
 #include "base/result.hpp"
-#include "console/audit_log.hpp"
 #include "console/supervisor_client.hpp"
 #include "console/world/world_input.hpp"
 #include "io/http/server/http_server.hpp"
+#include "io/log/audit_log.hpp"
 
 namespace grapevine::console {
 
@@ -22,7 +22,7 @@ using Reply = std::function<void(httpd::HttpExchange exchange, httpd::HttpRespon
 class Actions {
 public:
     // All of it outlives this, and this the routes.
-    Actions(SupervisorClient& supervisor, WorldInput& world, AuditLog& audit, std::function<Moment()> moment,
+    Actions(SupervisorClient& supervisor, WorldInput& world, io::AuditLog& audit, std::function<Moment()> moment,
             Reply reply)
         : supervisor_(supervisor), world_(world), audit_(audit), moment_(std::move(moment)), reply_(std::move(reply)) {}
     Actions(const Actions&) = delete;
@@ -50,7 +50,7 @@ private:
 
     SupervisorClient& supervisor_;
     WorldInput& world_;
-    AuditLog& audit_;
+    io::AuditLog& audit_;
     std::function<Moment()> moment_;
     Reply reply_;
 };

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "console/actions.hpp"
-#include "console/audit_log.hpp"
 #include "console/collector/open_metrics.hpp"
 #include "console/collector/series_metrics.hpp"
 #include "console/console_api.hpp"
+#include "console/member_api.hpp"
 #include "console/world/feed.hpp"
 #include "console/world/live.hpp"
 #include "console/world/node_asker.hpp"
@@ -20,6 +20,7 @@
 #include "console/world/world_json.hpp"
 #include "console/world/world_metrics.hpp"
 #include "io/http/served_certificate.hpp"
+#include "io/log/audit_log.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -61,7 +62,8 @@ public:
           asker_(runtime),
           actions_(
               supervisor, world_, audit_, [this] { return moment(); }, reply()),
-          api_(parts()) {}
+          api_(parts()),
+          members_(parts(), audit_) {}
 
     ~RunningConsole() override {
         flush();
@@ -95,8 +97,8 @@ public:
         guests.on_spans = [this](const auto& spans) { on_spans(spans); };
         guests.on_points = [this](const auto& points) { on_points(points); };
         guests.routes = api_.routes();
-        for (httpd::HttpRoute& route : actions_.routes())
-            guests.routes.push_back(std::move(route));
+        std::ranges::move(actions_.routes(), std::back_inserter(guests.routes));
+        std::ranges::move(members_.routes(), std::back_inserter(guests.routes));
         guests.routes.push_back(
             {"POST", "/api/session", [this](const httpd::HttpRequest&) { return guard_.session(); }});
         for (const char* path : {"/", "/*"}) {
@@ -402,7 +404,7 @@ private:
     std::string name_;
     std::unique_ptr<io::ServedCertificate> certificate_;  // Null without TLS.
     httpd::Guard guard_;
-    AuditLog audit_;
+    io::AuditLog audit_;
     World world_;
     Live live_;
     NodeAsker asker_;
@@ -412,6 +414,7 @@ private:
     std::unique_ptr<Feed> feed_;
     Actions actions_;
     ConsoleApi api_;
+    MemberApi members_;
     AlertNotices alerts_;
     std::function<void(const AlertNotice&)> on_alert_;
     std::uint64_t flushed_ = 0;

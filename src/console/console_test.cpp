@@ -183,6 +183,7 @@ TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
         checked(client, get("/api/pair?from=" + node), "400", "Error");
         checked(client, get("/api/topics?node=" + node), "404", "Error");
         checked(client, get("/api/topics"), "400", "Error");
+        checked(client, get("/api/members?node=" + node), "404", "Error");
         checked(client, get("/api/services"), "200", "Services");
         checked(client, get("/api/status"), "200", "Status");
         checked(client, get("/api/traces"), "200", "Traces");

@@ -31,6 +31,7 @@ public:
     // This node was not reached. Answers that name others, too, go on without it until they are renewed; those that
     // name it alone are over.
     void forget(const base::EndpointId& id);
+    void clear() { answers_ = decltype(answers_)(config_.cache_max); }
     // Whether somebody is missing in this answer, so that gateways should be asked meanwhile. Once in `negative`.
     bool should_renew(const std::string& name, base::TimePoint now);
     [[nodiscard]] std::vector<CacheRow> rows(base::TimePoint now) const;

@@ -38,7 +38,7 @@ void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out)
         seeds_at_.reset();
     }
     if (!on_duty()) return;
-    if (!was_on_duty && !config_.seeds.empty()) {
+    if (!was_on_duty && !seeds().empty()) {
         seeds_wait_ = config_.seed_retry_min;
         seeds_at_ = now + seeds_wait_;
     }
@@ -53,6 +53,42 @@ void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out)
     emit_due(now, out);
 }
 
+bool Backbone::set_pins(std::vector<Pin> pins, base::TimePoint now, Effects& out) {
+    std::ranges::copy_if(config_.pins, std::back_inserter(pins),
+                         [&](const Pin& pin) { return pin.mesh == config_.mesh; });
+    if (std::exchange(config_.pins, pins) == pins) return false;
+    for (const Pin& pin : config_.pins) {
+        if (pin.mesh == config_.mesh || !table_.remove_contradicting(pin, now)) continue;
+        table_.meshes().contains(pin.mesh) ? void(out.emplace_back(MeshChanged{pin.mesh}))
+                                           : tell_gone(pin.mesh, GoneCause::displaced, out);
+        // The true gateways were refused so far. They repeat their summary for what seems a new incarnation.
+        if (on_duty()) announcer_.jump_above(wire::Sequence{announcer_.sequence().value + kSummariesMissedMax}, now);
+    }
+    seeds_wait_ = config_.seed_retry_min / 2;
+    if (on_duty()) seeds_at_ = now;
+    retry_seeds(now, out);
+    return true;
+}
+
+std::vector<wire::EndpointAddr> Backbone::seeds() const {
+    std::vector<wire::EndpointAddr> all = config_.seeds;
+    for (const Pin& pin : config_.pins)
+        all.insert(all.end(), pin.gateways.begin(), pin.gateways.end());
+    return all;
+}
+
+Validity Backbone::validate(base::ByteView envelope) {
+    const auto heard = wire::open_summary(envelope, memo());
+    const std::optional<Refusal> refusal = !heard                                    ? refusal_of(heard.error().fault)
+                                           : heard->summary.fabric != config_.fabric ? Refusal::other_fabric
+                                           : heard->signer == self_                  ? std::nullopt
+                                                                                     : verify(*heard);
+    if (!refusal) return Validity::verified;
+    if (refusal == Refusal::unknown_version || refusal == Refusal::unknown_kind) return Validity::of_later_release;
+    ++counters_.refused[static_cast<std::size_t>(*refusal)];
+    return Validity::false_;
+}
+
 void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out) {
     if (envelope.size() > wire::kSummaryMax) return refuse(from, Refusal::oversized, out);
     const auto seen = wire::peek_summary(envelope);
@@ -62,7 +98,7 @@ void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope,
         if (is_outdated && from == seen->signer) remind(from, now, out);
         if (refusal) return refuse(from, *refusal, out);
     }
-    const auto heard = wire::open_summary(envelope, config_.verified);
+    const auto heard = wire::open_summary(envelope, memo());
     if (!heard) return refuse(from, refusal_of(heard.error().fault), out);
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
     if (heard->signer == self_) return accept_own(from, heard->summary, now, out);
@@ -101,7 +137,7 @@ void Backbone::on_deadline(base::TimePoint now, Effects& out) {
 void Backbone::retry_seeds(base::TimePoint now, Effects& out) {
     if (!seeds_at_ || *seeds_at_ > now) return;
     std::vector<wire::EndpointAddr> missing;
-    for (const auto& seed : config_.seeds) {
+    for (const auto& seed : seeds()) {
         const bool is_there = seed.id == self_ || announcer_.is_fellow(seed.id) || table_.names(seed.id);
         if (!is_there && missing.size() < kBootstrapMax) missing.push_back(seed);
     }
@@ -139,7 +175,7 @@ std::vector<wire::EndpointAddr> Backbone::bootstrap() const {
         if (peers.size() >= kBootstrapMax || peer.id == self_ || std::any_of(peers.begin(), peers.end(), same)) return;
         peers.push_back(peer);
     };
-    std::for_each(config_.seeds.begin(), config_.seeds.end(), add);
+    std::ranges::for_each(seeds(), add);
     const auto others = fellows();
     std::for_each(others.begin(), others.end(), add);
     for (const auto& [name, mesh] : table_.meshes()) {
@@ -194,9 +230,21 @@ std::optional<Refusal> Backbone::screen(base::ByteView envelope, const wire::Sum
 }
 
 std::optional<Refusal> Backbone::judge(const wire::SignedSummary& heard) const {
+    if (names(heard.summary, heard.signer) && !may_name_its_authority(heard)) return Refusal::other_authority;
+    return verify(heard);
+}
+
+bool Backbone::contradicts_pin(const wire::Summary& summary) const {
+    return summary.mesh != config_.mesh && std::ranges::any_of(config_.pins, [&](const Pin& pin) {
+               return pin.mesh == summary.mesh && summary.authority != pin.authority;
+           });
+}
+
+// What does not depend on the order in which summaries were heard.
+std::optional<Refusal> Backbone::verify(const wire::SignedSummary& heard) const {
     const wire::Summary& summary = heard.summary;
     if (!names(summary, heard.signer)) return Refusal::not_a_gateway;
-    if (!may_name_its_authority(heard)) return Refusal::other_authority;
+    if (contradicts_pin(summary)) return Refusal::other_authority;
     if (!summary.authority) return std::nullopt;
     const bool admitted =
         config_.admits != nullptr &&

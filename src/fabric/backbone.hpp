@@ -24,6 +24,8 @@
 //     the mesh is partitioned (OwnMeshElsewhere).
 //  8. A seed that is neither a fellow nor named in a summary is tried for ever. Otherwise the topic could stay
 //     partitioned, since every gateway has neighbours in its own part.
+//  9. A summary is passed on only if its signature and its ticket hold, and it contradicts no pin. One that only
+//     contradicts what was heard first is passed on, because a gateway further on may know better.
 //
 // The bounds are in BackboneConfig, and each has a counter. `from` is the neighbour that forwarded a summary. The key,
 // the Rng and the objects in the configuration must outlive the backbone. Call on_deadline at next_deadline. A node
@@ -52,6 +54,10 @@ public:
 
     // What the own directory knows now, also when nothing changed. Names are valid.
     void set_own(const OwnFacts& facts, base::TimePoint now, Effects& out);
+    // Replaces the pins of other meshes. Whoever contradicts one is forgotten. False: nothing has changed.
+    bool set_pins(std::vector<Pin> pins, base::TimePoint now, Effects& out);
+    // A false one is counted as refused.
+    [[nodiscard]] Validity validate(base::ByteView envelope);
     void on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out);
     // The topic has a new neighbour.
     void on_neighbor_up(const base::EndpointId& peer, base::TimePoint now, Effects& out);
@@ -74,6 +80,10 @@ public:
 
 private:
     void refuse(const base::EndpointId& from, Refusal refusal, Effects& out);
+    [[nodiscard]] base::VerificationMemo* memo() { return config_.verified != nullptr ? config_.verified : &memo_; }
+    [[nodiscard]] std::vector<wire::EndpointAddr> seeds() const;
+    [[nodiscard]] bool contradicts_pin(const wire::Summary& summary) const;
+    [[nodiscard]] std::optional<Refusal> verify(const wire::SignedSummary& heard) const;
     void remind(const base::EndpointId& neighbor, base::TimePoint now, Effects& out);
     void emit_due(base::TimePoint now, Effects& out);
     void retry_seeds(base::TimePoint now, Effects& out);
@@ -93,6 +103,7 @@ private:
     Announcer announcer_;
     MeshTable table_;
     base::TopicId topic_;
+    base::VerificationMemo memo_{16};            // From validate() to on_summary().
     base::Bytes said_;                           // This node's last envelope.
     std::vector<base::EndpointId> joined_with_;  // The fellows of the last JoinBackbone.
     std::optional<base::TimePoint> seeds_at_;    // When to look after the seeds; absent off duty, or without any.

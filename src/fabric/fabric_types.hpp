@@ -58,7 +58,12 @@ public:
 struct Pin {
     std::string mesh;
     base::EndpointId authority;
+    std::vector<wire::EndpointAddr> gateways{};  // Of that mesh. They count as seeds.
+    friend bool operator==(const Pin&, const Pin&) = default;
 };
+
+// Whether a summary may be passed on.
+enum class Validity : std::uint8_t { verified, of_later_release, false_ };
 
 struct BackboneConfig {
     std::string fabric = "default";

@@ -188,6 +188,18 @@ void MeshTable::supersede(Mesh& mesh, const base::EndpointId& signer, base::Time
     }
 }
 
+bool MeshTable::remove_contradicting(const Pin& pin, base::TimePoint now) {
+    const auto mesh = meshes_.find(pin.mesh);
+    if (mesh == meshes_.end()) return false;
+    mesh->second.authority = pin.authority;
+    std::vector<base::EndpointId> signers;
+    for (const auto& [id, speaker] : mesh->second.speakers)
+        if (speaker.summary.authority != pin.authority) signers.push_back(id);
+    for (const auto& id : signers)
+        remove_speaker(id, now);
+    return !signers.empty();
+}
+
 Expired MeshTable::expire(base::TimePoint now) {
     Expired expired;
     while (!stale_.empty() && stale_.begin()->first <= now) {

@@ -84,6 +84,8 @@ public:
     // The envelope of the newest summary of a speaker, also of one that was removed. It counts against
     // summaries_per_signer. Empty if that is used up, or if there is none.
     [[nodiscard]] base::ByteView take_reminder(const base::EndpointId& signer, base::TimePoint now);
+    // Removes the speakers of a mesh that name another authority, or none. False: there was none.
+    bool remove_contradicting(const Pin& pin, base::TimePoint now);
     // Removes what is stale.
     Expired expire(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

@@ -77,6 +77,8 @@ public:
 
     // A node that an answer named was not reached: answers that name it are asked for anew.
     void forget(const base::EndpointId& id) { cache_.forget(id); }
+    // The answers so far were checked against other authorities.
+    void forget_all() { cache_.clear(); }
 
     void on_deadline(base::TimePoint now, ResolverEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

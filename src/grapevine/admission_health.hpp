@@ -1,7 +1,8 @@
 #pragma once
 
 // Raises the health issues of admission: peers refuse this node, or its admission ticket expires soon, has expired or
-// was revoked. The text combines the peer's reason with this node's own settings.
+// was revoked; no issuer is there, or its certificate ends. The text combines the peer's reason with this node's own
+// settings.
 
 #include <optional>
 #include <string>
@@ -21,6 +22,9 @@ public:
 private:
     void on_news(const stack::AdmissionNews& news);
     void on_ticket(const stack::TicketReplaced& replaced);
+    void on_issuer_news(const stack::AdmissionNews& news);
+    [[nodiscard]] bool is_renewable() const;
+    [[nodiscard]] std::string how_to_renew() const;
     [[nodiscard]] bool may_read_why_soon(const stack::AdmissionNews& news);
     [[nodiscard]] std::string refusal_text(const stack::AdmissionNews& news) const;
 

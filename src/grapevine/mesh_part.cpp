@@ -10,6 +10,8 @@
 #include "grapevine/node_events.hpp"
 #include "io/events/event_desk.hpp"
 #include "io/files/files.hpp"
+#include "io/log/audit_log.hpp"
+#include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 #include "wire/admission.hpp"
 
@@ -142,6 +144,11 @@ void MeshPart::on_event(stack::Event& event) {
 }
 
 void MeshPart::keep_admission(const stack::Event& event) {
+    if (const auto* news = std::get_if<stack::AdmissionNews>(&event);
+        news != nullptr && news->event == stack::AdmissionEvent::decided)
+        io::AuditLog(data_dir_->path())
+            .add(host_.runtime().wall_now(), host_.stack().services()->issuing.name_of(news->peer), news->action,
+                 {{"text", news->text}}, "done");
     const auto kept = admission_->keep(event);
     if (!kept) return;
     if (*kept) {

@@ -3,6 +3,7 @@
 #include "base/encoding.hpp"
 #include "grapevine/convert.hpp"
 #include "grapevine/endpoint_impl.hpp"
+#include "grapevine/joining.hpp"
 #include "grapevine/mesh_part.hpp"
 #include "grapevine/node_start.hpp"
 #include "io/control/node_control.hpp"
@@ -77,7 +78,12 @@ Result<delivery::Submission> to_submission(std::string_view name, delivery::Mess
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::start(Loop& loop, const NodeOptions& options) {
-    return NodeStart(loop, options, std::nullopt).run({});
+    if (options.token.empty()) return NodeStart(loop, options, std::nullopt).run({});
+    const auto joined = join_mesh(options);
+    if (!joined) return tl::unexpected(lift(joined.error().error));
+    NodeStart start(loop, joined->options, std::nullopt);
+    start.set_key(joined->key);
+    return start.run({});
 }
 
 Node::Node(Loop& loop, std::unique_ptr<Impl> impl) : Endpoint(std::move(impl)), loop_(loop) {}

@@ -10,7 +10,9 @@
 #include "admission/examination.hpp"
 #include "base/encoding.hpp"
 #include "base/verification_memo.hpp"
+#include "io/files/files.hpp"
 #include "services/admission/mesh_admission.hpp"
+#include "services/admission/store.hpp"
 #include "wire/digest.hpp"
 #include "wire/revoked_nodes.hpp"
 
@@ -18,7 +20,7 @@ namespace grapevine {
 
 namespace {
 
-constexpr const char* kTicketFile = "ticket";
+constexpr std::size_t kStoredBytesMax = 64U << 20U;
 constexpr const char* kRevocationsFile = "revocations";
 constexpr const char* kTrustFile = "trust";
 constexpr std::string_view kVisitPrefix = "visit-";  // Before the name of a mesh.
@@ -145,7 +147,27 @@ void add_kept_visits(const std::filesystem::path& data_dir, Preference& preferen
     }
 }
 
+void add_stores(const std::filesystem::path& data_dir, io::Log& log, node::AdmissionConfig& config) {
+    for (const std::string_view name : services::kStores)
+        if (auto value = read_stored(data_dir, name))
+            config.kept.emplace(name, std::move(*value));
+        else if (value.error().code != base::ErrorCode::not_found)
+            log.write(io::LogLevel::warn, kAdmissionSite, "%s; ignored", value.error().message.c_str());
+    config.keep = [data_dir](std::string_view name, base::ByteView value) {
+        return write_stored(data_dir, name, value);
+    };
+}
+
 }  // namespace
+
+base::Result<base::Bytes> read_stored(const std::filesystem::path& data_dir, std::string_view name) {
+    const auto text = io::read_file("file", data_dir / name, kStoredBytesMax, io::Privacy::anyone);
+    return text ? base::Result<base::Bytes>(base::to_bytes(*text)) : tl::unexpected(text.error());
+}
+
+base::Status write_stored(const std::filesystem::path& data_dir, std::string_view name, base::ByteView value) {
+    return io::write_file_atomically("file", data_dir / name, base::as_text(value), 0600, io::Durability::synced);
+}
 
 base::Result<io::Trust> configured_trust(const NodeOptions& options) {
     io::Trust trust;
@@ -181,6 +203,7 @@ base::Result<node::AdmissionConfig> admission_config(const NodeOptions& options,
         if (const auto added = add_lists(options, kept, runtime.log(), config); !added)
             return tl::unexpected(added.error());
     }
+    if (kept != nullptr) add_stores(*kept, runtime.log(), config);
     Preference preference(options.type, config.revocations, config.wall({}));
     if (kept != nullptr) add_kept_visits(*kept, preference, runtime.log(), tickets->visits);
     for (auto& [mesh, ticket] : tickets->visits)

@@ -12,6 +12,7 @@
 //  4. The saved authorities apply only while the configured ones are the same as when they were saved.
 //  5. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
+//  6. The values of services/admission/store.hpp are files of their names.
 
 #include <filesystem>
 #include <optional>
@@ -26,6 +27,12 @@
 #include "stack/stack_types.hpp"
 
 namespace grapevine {
+
+inline constexpr const char* kTicketFile = "ticket";
+
+// What the former incarnation kept of a value of services/admission/store.hpp.
+base::Result<base::Bytes> read_stored(const std::filesystem::path& data_dir, std::string_view name);
+base::Status write_stored(const std::filesystem::path& data_dir, std::string_view name, base::ByteView value);
 
 // Errors: an id that is none, or a second authority that is no other one.
 base::Result<io::Trust> configured_trust(const NodeOptions& options);

@@ -95,7 +95,15 @@ void log_admission(io::Log& log, const stack::AdmissionNews& news) {
             log.write(io::LogLevel::info, "node.admission", "%s is put out: %s", news.peer.short_hex().c_str(),
                       text.c_str());
             break;
+        case stack::AdmissionEvent::decided:
+            log.write(io::LogLevel::info, "node.admission", "%s, by %s: %s", news.action.c_str(),
+                      news.peer.short_hex().c_str(), text.c_str());
+            break;
         // The health board tells of what lasts, and rarely.
+        case stack::AdmissionEvent::no_issuer:
+        case stack::AdmissionEvent::issuer_back:
+        case stack::AdmissionEvent::certificate_ends:
+        case stack::AdmissionEvent::not_kept: break;
         case stack::AdmissionEvent::refused:
         case stack::AdmissionEvent::ticket_ends:
         case stack::AdmissionEvent::own_expired:

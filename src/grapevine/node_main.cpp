@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <climits>
 #include <csignal>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -23,17 +25,21 @@
 #include "cli/flags.hpp"
 #include "cli/json.hpp"
 #include "cli/version.hpp"
+#include "grapevine/joining.hpp"
 #include "grapevine/node_main_settings.hpp"
 #include "grapevine/node_reload.hpp"
 #include "grapevine/node_start.hpp"
 #include "grapevine/service_report.hpp"
+#include "io/control/registry.hpp"
 #include "io/files/data_dir.hpp"
 #include "io/files/fd.hpp"
+#include "io/files/files.hpp"
 #include "io/log/output.hpp"
 #include "io/loop/orphans.hpp"
 #include "io/loop/runtime.hpp"
 #include "paths/likelihood.hpp"
 #include "wire/addr.hpp"
+#include "wire/join_token.hpp"
 
 namespace grapevine {
 namespace {
@@ -188,7 +194,7 @@ private:
 };
 
 int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeStart::Instant began,
-                 const NodeReload::Load& load) {
+                 const NodeReload::Load& load, const std::function<void()>& on_started = {}) {
     const auto options = settings.node_options();
     if (!options) return cli::fail_with(options.error());
     io::raise_descriptor_limit();  // For the clients of a relay, and for forwarded connections.
@@ -202,9 +208,113 @@ int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeSt
     if (!node) return fail_with(node.error());
     if (const auto status = preset.on_start ? preset.on_start(**node) : Status{}; !status)
         return fail_with(status.error());
+    if (on_started) on_started();
     const bool alone = options->seeds.empty();
     return service.run(std::move(*node), alone ? ServiceReport::Expects::nobody : ServiceReport::Expects::peers,
                        NodeReload(settings, *options, load));
+}
+
+int exit_code_of(const JoinError& failure) {
+    const int code = cli::fail_with(failure.error);
+    switch (failure.fault) {
+        case JoinFault::cut_short: return 10;
+        case JoinFault::mistyped: return 11;
+        case JoinFault::used_up: return 12;
+        case JoinFault::expired: return 13;
+        case JoinFault::withdrawn: return 14;
+        case JoinFault::no_answer: return cli::exit_code(Exit::timed_out);
+        case JoinFault::other: break;
+    }
+    return code;
+}
+
+// Neither /proc nor a child of this process shows it afterwards.
+void forget_token_variable() {
+    if (char* value = std::getenv("MESH_TOKEN")) std::fill_n(value, std::strlen(value), 'x');
+    ::unsetenv("MESH_TOKEN");
+}
+
+// The data directory of an ephemeral node, which its control socket needs. Those of dead processes are removed.
+class TemporaryDataDir {
+public:
+    base::Result<std::filesystem::path> make() {
+        const auto parent = io::registry_dir("ephemeral");
+        if (!parent) return parent;
+        std::error_code ignored;
+        for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {
+            const auto pid =
+                static_cast<pid_t>(cli::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
+            const bool is_over = pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH);
+            if (is_over && !io::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
+        }
+        return path_ = *parent / std::to_string(::getpid());
+    }
+    ~TemporaryDataDir() {
+        if (std::error_code ignored; !path_.empty()) std::filesystem::remove_all(path_, ignored);
+    }
+
+private:
+    std::filesystem::path path_;
+};
+
+int run_plain(const NodePreset& preset, const cli::Parsed& parsed) {
+    const NodeStart::Instant began = std::chrono::steady_clock::now();
+    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
+    return settings ? run_settings(*settings, preset, began, load) : cli::fail_with(settings.error());
+}
+
+bool has_kept_settings(const std::filesystem::path& data_dir) {
+    std::error_code ignored;
+    return std::filesystem::exists(data_dir / cli::kKeptSettingsFile, ignored);
+}
+
+enum class OtherToken : std::uint8_t { ignore, refuse };
+
+int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settings& settings, OtherToken other_token) {
+    auto options = settings.node_options();
+    if (!options) return cli::fail_with(options.error());
+    TemporaryDataDir temporary;
+    const auto data_dir = !options->data_dir.empty() ? options->data_dir
+                          : options->ephemeral       ? temporary.make()
+                                                     : cli::default_node_dir(environment_of);
+    if (!data_dir) return cli::fail_with(data_dir.error());
+    if (data_dir->empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
+    const auto token = settings.token();
+    forget_token_variable();
+    parsed.values.erase("--token");
+    parsed.values["--data-dir"] = {data_dir->string()};
+    const bool is_kept = has_kept_settings(*data_dir);
+    // A token's file may be gone once it was used.
+    if (!token)
+        return is_kept && token.error().code == base::ErrorCode::not_found ? run_plain(preset, parsed)
+                                                                           : cli::fail_with(token.error());
+    options->data_dir = *data_dir;
+    options->token = *token;
+    const auto joined = join_mesh(*options);
+    if (!joined) return exit_code_of(joined.error());
+    if (joined->when == Joined::When::with_another_token && other_token == OtherToken::refuse)
+        return cli::fail_with(lives_there(*data_dir));
+    if (joined->when != Joined::When::now && is_kept) return run_plain(preset, parsed);
+    parsed.values["--mesh"] = {joined->options.mesh};
+    parsed.values["--type"] = {joined->options.type};
+    parsed.values["--authority"] = {joined->options.authority};
+    parsed.values["--seed"] = joined->options.seeds;
+    return cli::run_and_keep(preset, parsed);
+}
+
+int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken other_token) {
+    const NodeStart::Instant began = std::chrono::steady_clock::now();
+    std::signal(SIGPIPE, SIG_IGN);
+    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
+    if (!settings) return cli::fail_with(settings.error());
+    for (const std::string& name : cli::unknown_variables(environ))
+        cli::complain("warning: " + name + ": no such setting, ignored");
+    if (!settings->at(cli::SettingId::token).items.empty()) return join_and_run(preset, parsed, *settings, other_token);
+    if (other_token == OtherToken::refuse)
+        return cli::fail_usage("TOKEN: is required (or MESH_TOKEN); 'grapevine invite' prints one");
+    return run_settings(*settings, preset, began, load);
 }
 
 }  // namespace
@@ -219,22 +329,45 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
         "there "
         "from outside. SIGTERM or SIGINT leaves the mesh within 2 s; a "
         "second one ends at once. SIGHUP leaves when the terminal is closed; without a terminal it reads the settings "
-        "again.";
+        "again. After `grapevine init` or `join` it needs no option.";
     line.closing =
         "A flag wins over the environment [in brackets], that over the file, that over the default.\n\n"
-        "Exit codes: 0 left as asked, 1 failed, 2 usage";
+        "Exit codes: 0 left as asked, 1 failed, 2 usage; with a token also " +
+        std::string(kTokenCodes);
     line.flags = node_flags(preset.type);
     return line;
 }
 
 int cli::run_node(const NodePreset& preset, const Parsed& parsed) {
+    return run_any(preset, parsed, OtherToken::ignore);
+}
+
+int cli::run_join(const NodePreset& preset, const Parsed& parsed) {
+    return run_any(preset, parsed, OtherToken::refuse);
+}
+
+// They are written first, so that a crash cannot lose them.
+int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
-    std::signal(SIGPIPE, SIG_IGN);
-    const auto settings = Settings::load(parsed, environment_of, preset);
+    const auto load = [&] { return Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
     if (!settings) return fail_with(settings.error());
-    for (const std::string& name : unknown_variables(environ))
-        complain("warning: " + name + ": no such setting, ignored");
-    return run_settings(*settings, preset, began, [&] { return Settings::load(parsed, environment_of, preset); });
+    const std::filesystem::path data_dir = parsed.text("--data-dir");
+    bool stays = has_kept_settings(data_dir);
+    const auto written = io::write_file_atomically("settings", data_dir / kKeptSettingsFile, settings->kept_text(),
+                                                   0600, io::Durability::synced);
+    if (!written) return fail_with(written.error());
+    const int code = run_settings(*settings, preset, began, load, [&] { stays = true; });
+    if (std::error_code ignored; !stays) std::filesystem::remove(data_dir / kKeptSettingsFile, ignored);
+    return code;
+}
+
+void cli::hide_tokens(int argc, char** argv) {
+    for (int i = 1; i < argc; ++i) {
+        const std::string_view word = argv[i];
+        const std::size_t at = word.find(wire::kJoinTokenPrefix);
+        if (at != word.npos) std::fill(argv[i] + at + wire::kJoinTokenPrefix.size(), argv[i] + word.size(), 'x');
+    }
 }
 
 int node_main(const NodePreset& preset, int argc, char** argv) {
@@ -243,6 +376,7 @@ int node_main(const NodePreset& preset, int argc, char** argv) {
     const std::string program = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : preset.type;
     std::vector<std::string> words;
     if (argc > 1) words.assign(argv + 1, argv + argc);
+    cli::hide_tokens(argc, argv);
     cli::CommandLine line = cli::node_command_line(preset, program);
     line.version = cli::version_text();
     const auto outcome = cli::parse_words(line, words, cli::help_columns());

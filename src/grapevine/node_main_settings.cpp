@@ -26,6 +26,7 @@ constexpr base::DurationRange kStalenesses{std::chrono::milliseconds(50), std::c
 constexpr base::DurationRange kUpToADay{std::chrono::milliseconds(0), std::chrono::hours(24),
                                         std::chrono::milliseconds(1)};
 constexpr base::DurationRange kRetentions{std::chrono::seconds(1), std::chrono::weeks(5200)};
+constexpr base::DurationRange kJoinTimeouts{std::chrono::milliseconds(100), std::chrono::hours(24)};
 constexpr int kStalenessIntervals = 3;  // A refresh may be lost twice before a living node is dropped.
 constexpr std::uint64_t kMillicoresMax = 1'024'000;
 constexpr std::uint64_t kMemoryKibMax = 0xffff'ffff;
@@ -236,6 +237,12 @@ constexpr std::array<Setting, kSettingCount> kTable{{
     {SettingId::quota, "--quota", Arity::many, "TENANT=SIZE",
      "refuse a tenant's new events beyond this size, in place of --retention-size", "", "MESH_QUOTA", "quota",
      check_by<parse_quota>},
+    {SettingId::token, "--token", Arity::one, "TOKEN|FILE",
+     "join a closed mesh, unless this node has done so; from grapevine invite", "", "MESH_TOKEN", "token", check_given},
+    {SettingId::join_timeout, "--join-timeout", Arity::one, "TIME", "with a token: how long to wait for its issuer",
+     "30s", "MESH_JOIN_TIMEOUT", "join_timeout", check_time<kJoinTimeouts>},
+    {SettingId::ephemeral, "--ephemeral", Arity::none, "", "with a token: keep nothing, and be forgotten after leaving",
+     "false", "MESH_EPHEMERAL", "ephemeral", check_switch},
 }};
 
 }  // namespace
@@ -298,13 +305,20 @@ std::vector<std::string> unknown_variables(char** environment) {
     return out;
 }
 
-base::Result<Settings> Settings::load(const Parsed& flags, const Environment& environment, const NodePreset& preset) {
+base::Result<Settings> Settings::load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
+                                      Home home) {
     Settings settings;
     const auto file = settings.read_file(flags, environment);
     if (!file) return tl::unexpected(file.error());
     for (const Setting& setting : settings_table())
         settings.values_[static_cast<std::size_t>(setting.id)] =
             settings.find(setting, flags, environment, *file, preset);
+    SettingValue& token = settings.values_[static_cast<std::size_t>(SettingId::token)];
+    if (!token.items.empty()) settings.token_ = std::exchange(token.items.front(), "(secret)");
+    std::filesystem::path data_dir = settings.at(SettingId::data_dir).text();
+    const bool is_unnamed = settings.at(SettingId::mesh).items.empty() && !settings.is_on(SettingId::ephemeral);
+    if (data_dir.empty() && is_unnamed && home == Home::default_node_dir) data_dir = default_node_dir(environment);
+    if (const auto added = settings.add_kept(data_dir); !added) return tl::unexpected(added.error());
     if (const auto checked = settings.check(); !checked) return tl::unexpected(checked.error());
     settings.write_times();
     return settings;
@@ -424,7 +438,7 @@ base::Status Settings::read_admission(NodeOptions& options) const {
 base::Result<NodeOptions> Settings::node_options() const {
     for (const SettingId id : {SettingId::mesh, SettingId::type}) {
         const Setting& setting = settings_table()[static_cast<std::size_t>(id)];
-        if (at(id).items.empty()) {
+        if (at(id).items.empty() && token_.empty()) {
             return base::invalid(std::string(setting.name) + ": is required (or " + std::string(setting.variable) +
                                  ", or '" + std::string(setting.key) + "' in the configuration file)");
         }
@@ -465,6 +479,9 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.relay_ca = at(SettingId::relay_ca).text();
     options.serve_relay = is_on(SettingId::serve_relay);
     options.allow_faults = is_on(SettingId::allow_faults);
+    options.ephemeral = is_on(SettingId::ephemeral);
+    options.join_timeout = std::chrono::duration_cast<milliseconds>(
+        base::parse_duration("", at(SettingId::join_timeout).text(), kJoinTimeouts).value_or(options.join_timeout));
     options.dumbpipe = is_on(SettingId::dumbpipe);
     options.data_dir = at(SettingId::data_dir).text();
     options.cpu_budget_millicores = static_cast<std::uint32_t>(number(SettingId::cpu_budget));

@@ -3,6 +3,9 @@
 // The table of a node's settings. Each has a flag, an environment variable, a key in the configuration file, a default
 // and a rule. The first of these four sources that has a value wins; lists are not merged.
 //
+// - `grapevine init` and `join` keep their settings in the data directory, in the format of the configuration file.
+//   These come last before the defaults. A node that is given neither a mesh nor a data directory looks for them in
+//   default_node_dir().
 // - An unknown key in the file is an error that names the file, the line and the key.
 // - An unknown MESH_* variable is only a warning, because other programs share the environment.
 // - An empty variable counts as unset.
@@ -62,9 +65,12 @@ enum class SettingId : std::uint8_t {
     keep,
     retention_size,
     retention_age,
-    quota
+    quota,
+    token,
+    join_timeout,
+    ephemeral
 };
-inline constexpr std::size_t kSettingCount = 37;
+inline constexpr std::size_t kSettingCount = 40;
 
 struct Setting {
     SettingId id;
@@ -87,13 +93,17 @@ struct SettingValue {
     [[nodiscard]] std::string text() const;  // Items joined by commas.
 };
 
+inline constexpr const char* kKeptSettingsFile = "settings.toml";
+
 using Environment = std::function<const char*(const char* name)>;
 
 // Every setting with its value and origin, checked one by one; the node's options come from it.
 class Settings {
 public:
     // A preset with a type fixes it: flag, variable and key of the type are not looked at. Its budgets are defaults.
-    static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset);
+    enum class Home : std::uint8_t { default_node_dir, none };
+    static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
+                                       Home home = Home::default_node_dir);
 
     [[nodiscard]] const SettingValue& at(SettingId id) const { return values_[static_cast<std::size_t>(id)]; }
     // The configuration file that was read, empty if there is none.
@@ -102,12 +112,18 @@ public:
     // that cannot be read or is no ticket or list.
     [[nodiscard]] base::Result<NodeOptions> node_options() const;
     [[nodiscard]] ForwardingOptions forwarding() const;
+    // The token, read from its file if need be. It is not among node_options(), because a pipe can be read only once.
+    // Empty: there is none. No error quotes it.
+    [[nodiscard]] base::Result<std::string> token() const;
+    // What `init` and `join` keep: the values of flags and variables, and those that were kept before. Never the token.
+    [[nodiscard]] std::string kept_text() const;
 
 private:
     base::Result<FileValues> read_file(const Parsed& flags, const Environment& environment);
     // From the first place that has it.
     [[nodiscard]] SettingValue find(const Setting& setting, const Parsed& flags, const Environment& environment,
                                     const FileValues& file, const NodePreset& preset) const;
+    base::Status add_kept(const std::filesystem::path& data_dir);
     base::Status check() const;
     void write_times();
     [[nodiscard]] std::uint64_t number(SettingId id) const;
@@ -118,6 +134,7 @@ private:
 
     std::array<SettingValue, kSettingCount> values_;
     std::filesystem::path file_;
+    std::string token_;  // Its value in values_ is a placeholder, so that nothing can show it.
 };
 
 // The flags of the table, and --config FILE; without --type if the type is fixed.
@@ -134,6 +151,9 @@ std::filesystem::path default_config_file(const Environment& environment);
 // The first of $STATE_DIRECTORY (systemd), else $XDG_STATE_HOME/grapevine, or under ~/.local/state; empty without a
 // home.
 std::filesystem::path default_state_dir(const Environment& environment);
+// The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home, or none, it
+// is that of the service grapevine@default: /var/lib/grapevine/default.
+std::filesystem::path default_node_dir(const Environment& environment);
 
 }  // namespace cli
 }  // namespace grapevine

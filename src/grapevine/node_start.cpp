@@ -89,35 +89,6 @@ base::Status set_event_logs(io::HostConfig& config, const NodeOptions& options) 
     return services::topics::check(topics);
 }
 
-base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
-    auto mesh = mesh_config(options, started_unix_ms);
-    if (!mesh) return tl::unexpected(mesh.error());
-    auto bind = parse_all(options.bind, parse_bind);
-    if (!bind) return tl::unexpected(bind.error());
-    auto advertise = parse_all(options.advertise, parse_advertised);
-    if (!advertise) return tl::unexpected(advertise.error());
-    for (const std::string& name : options.open) {
-        const auto topic = base::TopicId::parse(name);
-        if (std::ranges::count(options.alpns, name) == 0 && (!topic || topic->hex() != name))
-            return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a topic");
-    }
-    io::HostConfig config;
-    if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
-        return tl::unexpected(set.error());
-    config.serve_relay = options.serve_relay;
-    config.advertise = std::move(*advertise);
-    config.bind = std::move(*bind);
-    if (options.stream_outage.count() < 0 || options.stream_outage > std::chrono::hours(24))
-        return base::invalid("stream outage: must be 0 to 24 h");
-    if (options.stream_memory_mib == 0) return base::invalid("stream memory: must be at least 1 MiB");
-    config.stack.quic.outage_max = options.stream_outage;
-    config.stack.quic.limits.stream_memory_bytes = std::uint64_t{options.stream_memory_mib} << 20U;
-    if (const auto set = set_event_logs(config, options); !set) return tl::unexpected(set.error());
-    config.stack.quic.alpns = options.alpns;
-    config.stack.mesh = std::move(*mesh);
-    return config;
-}
-
 // The seeds were parsed before.
 base::Result<io::DiscoveryConfig> discovery_config(const NodeOptions& options) {
     io::DiscoveryConfig config{options.mesh, options.mdns ? io::Mdns::on : io::Mdns::off};
@@ -150,6 +121,35 @@ std::string host_name() {
 }
 
 }  // namespace
+
+base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
+    auto mesh = mesh_config(options, started_unix_ms);
+    if (!mesh) return tl::unexpected(mesh.error());
+    auto bind = parse_all(options.bind, parse_bind);
+    if (!bind) return tl::unexpected(bind.error());
+    auto advertise = parse_all(options.advertise, parse_advertised);
+    if (!advertise) return tl::unexpected(advertise.error());
+    for (const std::string& name : options.open) {
+        const auto topic = base::TopicId::parse(name);
+        if (std::ranges::count(options.alpns, name) == 0 && (!topic || topic->hex() != name))
+            return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a topic");
+    }
+    io::HostConfig config;
+    if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
+        return tl::unexpected(set.error());
+    config.serve_relay = options.serve_relay;
+    config.advertise = std::move(*advertise);
+    config.bind = std::move(*bind);
+    if (options.stream_outage.count() < 0 || options.stream_outage > std::chrono::hours(24))
+        return base::invalid("stream outage: must be 0 to 24 h");
+    if (options.stream_memory_mib == 0) return base::invalid("stream memory: must be at least 1 MiB");
+    config.stack.quic.outage_max = options.stream_outage;
+    config.stack.quic.limits.stream_memory_bytes = std::uint64_t{options.stream_memory_mib} << 20U;
+    if (const auto set = set_event_logs(config, options); !set) return tl::unexpected(set.error());
+    config.stack.quic.alpns = options.alpns;
+    config.stack.mesh = std::move(*mesh);
+    return config;
+}
 
 NodeStart::NodeStart(Loop& loop, const NodeOptions& options, const std::optional<Before>& before)
     : loop_(loop),
@@ -191,6 +191,7 @@ Result<std::unique_ptr<Node>> NodeStart::finish(const Announce& announce) {
     io::Host& host = impl_->host();
     const telemetry::Resource who = resource();
     describe_root();
+    warn_if_open();
     impl_->set_telemetry(std::move(telemetry_));
     MeshPart& part = mesh_of(*impl_);
     std::unique_ptr<Node> node(new Node(loop_, std::move(impl_)));
@@ -215,7 +216,7 @@ base::Status NodeStart::open_identity() {
     std::error_code error;
     const bool minted = options_.data_dir.empty() || !std::filesystem::exists(options_.data_dir / "key", error);
     telemetry::OpenSpan span = steps_.begin(minted ? spans::kIdentityMinted : spans::kIdentityLoaded);
-    auto key = base::Result<base::SecretKey>(base::SecretKey::generate());
+    auto key = base::Result<base::SecretKey>(key_ ? *key_ : base::SecretKey::generate());
     if (!options_.data_dir.empty()) {
         auto opened = io::DataDir::open(options_.data_dir);
         if (!opened) return fail_step(std::move(span), opened.error());
@@ -289,6 +290,16 @@ telemetry::Resource NodeStart::resource() const {
              {"process.pid", std::to_string(::getpid())},
              {"mesh.id", options_.mesh},
              {"mesh.node.name", impl_->stack().node().own_name()}}};
+}
+
+void NodeStart::warn_if_open() {
+    if (impl_->stack().services()->admission.authority()) return;
+    if (std::ranges::all_of(impl_->host().bound(), &base::SocketAddr::is_loopback)) return;
+    loop_.runtime().log().write(
+        io::LogLevel::warn, "node.admission",
+        "mesh %s is open: anybody who reaches this node's port can join it, read its topics and "
+        "take any type; 'grapevine init' makes a closed mesh",
+        options_.mesh.c_str());
 }
 
 void NodeStart::describe_root() {

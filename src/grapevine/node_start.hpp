@@ -22,6 +22,9 @@
 
 namespace grapevine {
 
+// Without admission. Errors name the option and the rule.
+base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms);
+
 class NodeStart {
 public:
     using Instant = std::chrono::steady_clock::time_point;
@@ -38,6 +41,8 @@ public:
     ~NodeStart();
     NodeStart(const NodeStart&) = delete;
     NodeStart& operator=(const NodeStart&) = delete;
+    // For a node without a data directory, in place of a new one.
+    void set_key(const base::SecretKey& key) { key_ = key; }
     // Once. Busy where another process holds the data directory.
     Result<std::unique_ptr<Node>> run(const Announce& announce);
     // What a started node runs on, for the program around it.
@@ -53,6 +58,7 @@ private:
     [[nodiscard]] NetworkOwner network_owner() const;
     [[nodiscard]] telemetry::Resource resource() const;
     void describe_root();
+    void warn_if_open();
 
     Loop& loop_;
     const NodeOptions& options_;

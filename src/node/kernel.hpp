@@ -129,6 +129,8 @@ public:
                             const std::string& reason) = 0;
     // Removes the peer from the directory and from all views of these topics.
     virtual void expel(const std::vector<base::TopicId>& topics, const base::EndpointId& peer) = 0;
+    // After that: it may come back, so look for it as for any lost member.
+    virtual void remember(const wire::EndpointAddr& peer) = 0;
 
 protected:
     ~Overlay() = default;

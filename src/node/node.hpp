@@ -146,7 +146,7 @@ public:
                                   base::TimePoint now);
     void on_session_began(const Peer& peer, base::TimePoint now);
     void on_session_ended(const base::EndpointId& peer, PeerRole standing, base::TimePoint now);
-    void on_refused(const base::EndpointId& peer, std::string_view text, base::TimePoint now);
+    void on_refused(const base::EndpointId& peer, const wire::Refused& refusal, base::TimePoint now);
     void on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame, base::TimePoint now);
     void on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
                           base::TimePoint now);
@@ -316,12 +316,14 @@ private:
     // node_strangers.cpp
     [[nodiscard]] bool takes_gossip(const base::EndpointId& from, const base::TopicId& topic,
                                     const wire::TopicMessage& message);
-    [[nodiscard]] bool is_valid_gossip(const base::EndpointId& from, const wire::TopicMessage& message);
+    [[nodiscard]] bool is_valid_gossip(const base::EndpointId& from, const base::TopicId& topic,
+                                       const wire::TopicMessage& message);
     void resist_eclipse();
 
     // node_exchanges.cpp
     void set_gate(Gate& gate) override { gate_ = &gate; }
     void introduce(const base::EndpointId& peer) override { mesh_->pings.introduce(peer, now_, work_); }
+    void remember(const wire::EndpointAddr& peer) override { mesh_->remembered.remember(peer, now_); }
     void carry_out(Introduced& introduced) { gate_->on_introduced(introduced.peer, introduced.error); }
 
     // node_mesh.cpp

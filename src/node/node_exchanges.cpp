@@ -55,11 +55,11 @@ void Node::on_session_ended(const base::EndpointId& peer, PeerRole standing, bas
         service->on_peer_down(peer, standing);
 }
 
-void Node::on_refused(const base::EndpointId& peer, std::string_view text, base::TimePoint now) {
+void Node::on_refused(const base::EndpointId& peer, const wire::Refused& refusal, base::TimePoint now) {
     if (!mesh_) return;
     const Input input(*this, now);
     for (Service* service : mesh_->services)
-        service->on_refused(peer, text);
+        service->on_refused(peer, refusal);
 }
 
 RequestId Node::ping(const base::EndpointId& peer, base::TimePoint now) {

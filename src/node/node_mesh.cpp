@@ -257,10 +257,7 @@ void Node::on_removed(const directory::EntryRemoved& removed) {
     for (const auto& accuser : removed.accusers)
         changed.accusers.push_back(accuser.id);
     work_.tell(std::move(changed));
-    const bool expelled = removed.cause == directory::RemovalCause::expelled;
-    if (expelled)
-        mesh_->remembered.forget(removed.id);
-    else
+    if (removed.cause != directory::RemovalCause::expelled)
         mesh_->remembered.remember({removed.id, removed.addrs}, now_,
                                    left ? paths::Parting::left : paths::Parting::lost);
     if (died) abandon(removed.id);

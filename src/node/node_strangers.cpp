@@ -32,18 +32,20 @@ bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic
     return false;
 }
 
-bool Node::is_valid_gossip(const base::EndpointId& from, const wire::TopicMessage& message) {
+bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& topic,
+                           const wire::TopicMessage& message) {
     const wire::Gossip* gossip = content_of(message);
-    const Topic* topic = gossip_.find(mesh_->topic);
-    if (gossip == nullptr || topic == nullptr || topic->broadcast().store().seen(gossip->id, now_)) return true;
-    if (gossip->scope.kind != wire::ScopeKind::swarm) {  // The accused would never hear of such an accusation.
+    const Topic* joined = gossip_.find(topic);
+    if (gossip == nullptr || joined == nullptr || joined->broadcast().store().seen(gossip->id, now_)) return true;
+    // The accused would never hear of such an accusation.
+    if (is_mesh_topic(topic) && gossip->scope.kind != wire::ScopeKind::swarm) {
         ++refusals_.stray;
         return false;
     }
     const base::Bytes& content = gossip->content;
-    const directory::ValidationResult validity = service_for(content) != nullptr
-                                                     ? directory::ValidationResult::doubtful
-                                                     : mesh_->directory.validate(content, now_);
+    Service* owner = is_mesh_topic(topic) ? service_for(content) : reserved_[topic].owner;
+    const directory::ValidationResult validity =
+        owner != nullptr ? owner->validate_gossip(content) : mesh_->directory.validate(content, now_);
     if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, admission::FrameClass::doubtful);
     return validity == directory::ValidationResult::good;
 }

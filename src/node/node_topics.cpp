@@ -29,7 +29,7 @@ void Node::on_gossip(const base::EndpointId& from, const base::TopicId& topic, w
     const Input input(*this, now);
     if (is_own_topic(topic) && !takes_gossip(from, topic, message)) return;
     if (gate_ != nullptr && !gate_->may_receive(from, topic, message)) return;
-    if (is_mesh_topic(topic) && !is_valid_gossip(from, message)) return;
+    if (is_own_topic(topic) && !is_valid_gossip(from, topic, message)) return;
     if (is_mesh_topic(topic)) mesh_->exchanges.on_sends_here(from, now_);
     const auto* membership = std::get_if<wire::MembershipMessage>(&message);
     const auto* goodbye = membership == nullptr ? nullptr : std::get_if<wire::Disconnect>(membership);

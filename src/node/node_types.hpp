@@ -29,8 +29,7 @@
 
 namespace grapevine::node {
 
-// Whose members speak for their mesh among others (mesh_fabric.hpp).
-inline constexpr std::string_view kGatewayType = "gateway";
+using wire::kGatewayType;
 // Whose members only observe their mesh.
 inline constexpr std::string_view kConsoleType = "console";
 
@@ -56,6 +55,12 @@ struct AdmissionConfig {
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
     // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.
     std::vector<std::string> open{};
+    // In place of a ticket: what it shows to ask for its first one (wire/join_token.hpp).
+    base::Bytes application{};
+    // Small values that outlast a restart, by name (services/admission/store.hpp): those of the former incarnation, and
+    // what writes one durably before it returns. Empty: nothing is kept.
+    std::map<std::string, base::Bytes, std::less<>> kept{};
+    std::function<base::Status(std::string_view name, base::ByteView value)> keep{};
 };
 
 // QUIC's keep-alive waits for 1.6 of these, and must come within the usual idle timeout of 30 s.
@@ -89,6 +94,7 @@ struct Judgement {
     std::string why{};     // Of an outsider, for this node's own log.
     std::string words{};   // What the outsider is told.
     bool is_busy = false;  // It says too many hellos: nothing was judged.
+    base::Bytes detail{};  // For the outsider, as wire::Refused has it.
 };
 enum class Caller : std::uint8_t { us, them };  // Who dialled.
 

@@ -48,8 +48,8 @@ public:
     // A session with a peer has begun, whoever dialled: both have said hello. And it has ended.
     virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}
     virtual void on_peer_down(const base::EndpointId& /*peer*/, PeerRole /*standing*/) {}
-    // A peer has closed a connection because it does not admit this node. The text is the peer's.
-    virtual void on_refused(const base::EndpointId& /*peer*/, std::string_view /*text*/) {}
+    // A peer has closed a connection because it does not admit this node.
+    virtual void on_refused(const base::EndpointId& /*peer*/, const wire::Refused& /*refusal*/) {}
 
     // Exchanges of frames (exchange.hpp, wire/mesh.hpp). Absent: the frame is not for this service.
     [[nodiscard]] virtual std::optional<Terms> terms(const wire::MeshFrame& /*frame*/) const { return std::nullopt; }
@@ -72,6 +72,10 @@ public:
     [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
     // Such a message, or one on a topic that this service has reserved (Overlay::reserve_topic).
     virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
+    // Asked before that, and before the message is passed on. Doubtful ones are passed on at a limited rate.
+    [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {
+        return directory::ValidationResult::doubtful;
+    }
     virtual void on_topic_neighbor(const base::EndpointId& /*peer*/, NeighborChange /*change*/) {}
 };
 

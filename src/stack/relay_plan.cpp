@@ -147,6 +147,10 @@ const wire::RelayUrl& RelayPlan::relay_of(const wire::RelayUrl& link) const {
 std::string RelayPlan::token() const {
     services::AdmissionView view =
         stack_.services() != nullptr ? stack_.services()->admission.view() : services::AdmissionView{};
+    if (view.ticket.empty() && stack_.services() != nullptr) {
+        const base::ByteView application = stack_.services()->admission.state().application();
+        view.ticket.assign(application.begin(), application.end());
+    }
     view.visits.insert(view.visits.begin(), view.ticket);
     std::string token;
     for (const base::Bytes& ticket : view.visits) {

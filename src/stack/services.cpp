@@ -22,9 +22,12 @@ Services::Services(node::Node& node, transport::StreamTable& table, services::De
       delivery(node.context(), incarnation, lookup, spans, report),
       streams(node.context(), table, delivery, report),
       topics(node.context(), table, {admission, lookup, delivery, spans}, topics_config, report),
-      watch(node.context(), admission, lookup, delivery, streams, unpacking(report)) {
-    for (node::Service* service :
-         std::initializer_list<node::Service*>{&admission, &lookup, &delivery, &streams, &topics, &watch})
+      watch(node.context(), admission, lookup, delivery, streams, unpacking(report)),
+      records(node.context(), node.overlay(), admission, lookup, unpacking(report)),
+      issuing(node.context(), admission, records, unpacking(report)),
+      renewal(node.context(), node.overlay(), admission, issuing, unpacking(report)) {
+    for (node::Service* service : std::initializer_list<node::Service*>{&admission, &records, &issuing, &renewal,
+                                                                        &lookup, &delivery, &streams, &topics, &watch})
         node.add(*service);
     table.add(streams);
     table.add(topics);

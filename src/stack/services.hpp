@@ -6,6 +6,9 @@
 
 #include "node/node.hpp"
 #include "services/admission/admission.hpp"
+#include "services/admission/issuing.hpp"
+#include "services/admission/record_exchange.hpp"
+#include "services/admission/renewal.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/delivery/carriers.hpp"
 #include "services/delivery/delivery.hpp"
@@ -29,6 +32,9 @@ struct Services {
     services::Carriers streams;
     services::Topics topics;
     services::Watch watch;
+    services::RecordExchange records;
+    services::Issuing issuing;
+    services::Renewal renewal;
 };
 
 }  // namespace grapevine::stack

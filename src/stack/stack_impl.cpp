@@ -194,7 +194,7 @@ void Stack::Impl::carry_out(transport::LinkEffects& effects) {
                        [&](transport::LinkLost& e) {
                            if (e.reason.cause == quic::CloseCause::application_remote &&
                                e.reason.code == transport::kCloseRefused)
-                               node_.on_refused(e.peer, e.reason.text, now_);
+                               node_.on_refused(e.peer, {wire::RefusalCode::not_admitted, e.reason.text}, now_);
                            node_.on_link_lost(e.peer, link_end(e.reason), describe(e.reason), now_);
                        },
                    },
@@ -209,7 +209,7 @@ void Stack::Impl::carry_out(transport::SessionEffects& effects) {
                        [&](transport::SessionDialled& e) { note_dial(e.connection, e.peer, wire::kMeshAlpn, now_); },
                        [&](transport::SessionBegan& e) { node_.on_session_began(e.peer, now_); },
                        [&](transport::SessionDenied& e) { services_->admission.on_denied(e.peer, e.why, now_); },
-                       [&](transport::RefusedByPeer& e) { node_.on_refused(e.peer, e.text, now_); },
+                       [&](transport::RefusedByPeer& e) { node_.on_refused(e.peer, e.refusal, now_); },
                        [&](transport::SessionUp& e) { streams_->on_session_up(e, now_); },
                        [&](transport::SessionDown& e) {
                            peer_history_.no_session(e.peer, e.end, e.error, now_);

@@ -24,6 +24,8 @@ std::string_view name(HealthCode code) {
         case HealthCode::ticket_expires_soon: return "ticket_expires_soon";
         case HealthCode::ticket_expired: return "ticket_expired";
         case HealthCode::expelled: return "expelled";
+        case HealthCode::no_issuer: return "no_issuer";
+        case HealthCode::issuer_expires_soon: return "issuer_expires_soon";
         case HealthCode::strangers: return "strangers";
         case HealthCode::relay_unreachable: return "relay_unreachable";
         case HealthCode::certificate_expiring: return "certificate_expiring";

@@ -35,6 +35,8 @@ enum class HealthCode : std::uint8_t {
     ticket_expires_soon,  // The node's own.
     ticket_expired,
     expelled,              // Its ticket is revoked.
+    no_issuer,             // Of its closed mesh: tickets are not renewed.
+    issuer_expires_soon,   // This node's certificate.
     strangers,             // It turns many of them away.
     relay_unreachable,     // Subject: the relay's URL.
     certificate_expiring,  // Subject: the URL of the relay that shows it; none for a server's own.

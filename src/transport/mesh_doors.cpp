@@ -9,13 +9,13 @@
 namespace grapevine::transport {
 
 // Who dialled us reads why; whom we dialled has no more to say to us than we to it.
-void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef stream, wire::RefusalCode code,
-                             std::string text, base::TimePoint now, SessionEffects& out) {
+void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal,
+                             base::TimePoint now, SessionEffects& out) {
     Session& session = sessions_.at(connection);
     session.turned_away = true;
     session.refused = true;
-    if (session.origin == quic::Origin::incoming) return refuse(connection, stream, code, std::move(text));
-    endpoint_.close(connection, kCloseRefused, text, now);
+    if (session.origin == quic::Origin::incoming) return refuse(connection, stream, refusal);
+    endpoint_.close(connection, kCloseRefused, refusal.text, now);
     end_session(connection, "the peer is not admitted to this mesh", now, out);
 }
 

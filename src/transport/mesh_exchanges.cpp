@@ -251,7 +251,7 @@ void MeshSessions::on_frame(quic::ConnectionRef connection, quic::StreamRef stre
     if (const auto* refused = std::get_if<wire::Refused>(&frame)) {
         ++counters_.refused_by_peer;
         session.refused = true;
-        if (refused->code == wire::RefusalCode::not_admitted) out.push_back(RefusedByPeer{session.peer, refused->text});
+        if (refused->code == wire::RefusalCode::not_admitted) out.push_back(RefusedByPeer{session.peer, *refused});
         const std::string reason = "refused by the peer: " + refused->text;
         endpoint_.close(connection, kCloseRefused, "refused", now);
         return end_session(connection, reason, now, out);

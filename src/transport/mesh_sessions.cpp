@@ -140,25 +140,27 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
     if (is_full && !to_go) {
         ++counters_.connections_refused;
         span.fail("busy");
-        return turn_away(connection, stream, wire::RefusalCode::busy, "too many sessions", now, out);
+        return turn_away(connection, stream, {wire::RefusalCode::busy, "too many sessions"}, now, out);
     }
     auto judgement = policy_.judge(session.peer, hello, caller, now);
     if (judgement.is_busy) {
         span.fail("busy");
-        return turn_away(connection, stream, wire::RefusalCode::busy, "too many hellos", now, out);
+        return turn_away(connection, stream, {wire::RefusalCode::busy, "too many hellos"}, now, out);
     }
     if (judgement.standing == PeerRole::outsider) {
         ++counters_.refused_outsider;
         span.fail("not admitted");
-        out.push_back(SessionDenied{session.peer, std::move(judgement.why)});
+        if (!judgement.why.empty()) out.push_back(SessionDenied{session.peer, std::move(judgement.why)});
         judgement.words.resize(std::min(judgement.words.size(), wire::kRefusalTextMax));
-        return turn_away(connection, stream, wire::RefusalCode::not_admitted, std::move(judgement.words), now, out);
+        return turn_away(connection, stream,
+                         {wire::RefusalCode::not_admitted, std::move(judgement.words), std::move(judgement.detail)},
+                         now, out);
     }
     if (hello.version < own_.version) {
         ++counters_.refused_version;
         span.fail("bad version");
-        return refuse(connection, stream, wire::RefusalCode::bad_version,
-                      "version " + std::to_string(own_.version) + " is spoken here");
+        return refuse(connection, stream,
+                      {wire::RefusalCode::bad_version, "version " + std::to_string(own_.version) + " is spoken here"});
     }
     if (to_go) {
         ++counters_.dropped_for_room;
@@ -195,10 +197,9 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     open_waiting(current, sessions_.at(current), now, out);
 }
 
-void MeshSessions::refuse(quic::ConnectionRef connection, quic::StreamRef stream, wire::RefusalCode code,
-                          std::string text) {
+void MeshSessions::refuse(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal) {
     Exchange* exchange = find(connection, stream);
-    if (exchange != nullptr) write(connection, stream, *exchange, wire::Refused{code, std::move(text)}, Last::yes);
+    if (exchange != nullptr) write(connection, stream, *exchange, refusal, Last::yes);
 }
 
 void MeshSessions::violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now,

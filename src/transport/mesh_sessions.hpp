@@ -179,8 +179,8 @@ private:
                   SessionEffects& out);
     void on_hello(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello,
                   telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
-    void refuse(quic::ConnectionRef connection, quic::StreamRef stream, wire::RefusalCode code, std::string text);
-    void turn_away(quic::ConnectionRef connection, quic::StreamRef stream, wire::RefusalCode code, std::string text,
+    void refuse(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal);
+    void turn_away(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal,
                    base::TimePoint now, SessionEffects& out);
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, PeerRole standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);

@@ -49,9 +49,9 @@ struct SessionDenied {
     base::EndpointId peer;
     std::string why;
 };
-struct RefusedByPeer {  // It does not admit this node. The text is the peer's.
+struct RefusedByPeer {  // It does not admit this node.
     base::EndpointId peer;
-    std::string text;
+    wire::Refused refusal;
 };
 
 // Exchanges (node/exchange.hpp).

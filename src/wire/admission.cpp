@@ -56,6 +56,13 @@ std::string said_of(std::string_view what, std::string_view message) {
 void write(Writer& out, const AdmissionTicket& ticket) {
     out.u8(ticket.version);
     write_grant(out, ticket);
+    if (const auto& issuance = ticket.issuance) {
+        out.bytes(issuance->certificate.envelope);
+        out.varint(issuance->admitted_unix_ms);
+        write_eight(out, issuance->invitation);
+        out.boolean(issuance->is_ephemeral);
+        write_sponsors(out, issuance->sponsors);
+    }
     out.varint(ticket.serial);
 }
 
@@ -109,7 +116,7 @@ std::string Fields::read_name(std::string_view field) {
 }
 
 void Fields::read(AdmissionTicket& ticket) {
-    ticket.version = read_version(kTopicGrantsVersion);
+    ticket.version = read_version(kIssuedVersion);
     ticket.mesh = read_name("mesh");
     ticket.node = in_.id<base::EndpointId>("node");
     ticket.use = static_cast<AdmissionUse>(in_.discriminant("use", 2));
@@ -117,10 +124,14 @@ void Fields::read(AdmissionTicket& ticket) {
     for (std::size_t i = 0; i < types && in_.ok(); ++i)
         ticket.types.push_back(read_name("type"));
     ticket.expires_unix_s = in_.u64("expiry");
-    ticket.topics.resize(ticket.version == kTopicGrantsVersion ? in_.count("topics", kPatternsMax) : 0);
+    ticket.topics.resize(ticket.version >= kTopicGrantsVersion ? in_.count("topics", kPatternsMax) : 0);
     for (TopicGrant& grant : ticket.topics)
         grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
                  base::to_text(in_.bytes("pattern", kTopicBytesMax))};
+    if (ticket.version == kIssuedVersion) {
+        ticket.issuance = {read_certificate_field(in_), in_.u64("admitted"), read_eight(in_, "invitation"),
+                           in_.boolean("ephemeral"), read_sponsors(in_)};
+    }
     ticket.serial = in_.u64("serial");
 }
 
@@ -175,6 +186,14 @@ base::Bytes signed_ticket(std::string_view domain, base::ByteView body) {
     return out;
 }
 
+// Null: the authority signs it itself.
+const SignedCertificate* certificate_in(const AdmissionTicket& ticket) {
+    return ticket.issuance ? &ticket.issuance->certificate : nullptr;
+}
+const SignedCertificate* certificate_in(const RevocationList&) {
+    return nullptr;
+}
+
 template <typename T>
 Opened<T> read_signed(std::string_view what, base::ByteView bytes) {
     const auto envelope = read_envelope(format_of<T>(), what, bytes);
@@ -188,14 +207,22 @@ Opened<T> read_signed(std::string_view what, base::ByteView bytes) {
     const base::Bytes only = body_of(value);
     if (!std::equal(only.begin(), only.end(), envelope->body.begin(), envelope->body.end()))
         return refuse(AdmissionFault::malformed, said_of(what, "an integer is not in its shortest form"));
-    return Signed<T>{envelope->signer, std::move(value), base::Bytes(bytes.begin(), bytes.end())};
+    const SignedCertificate* certificate = certificate_in(value);
+    if (certificate != nullptr && certificate->value.issuer != envelope->signer)
+        return refuse(AdmissionFault::malformed, said_of(what, "its certificate is another node's"));
+    const base::EndpointId authority = certificate != nullptr ? certificate->authority : envelope->signer;
+    return Signed<T>{authority, std::move(value), base::Bytes(bytes.begin(), bytes.end())};
 }
 
 template <typename T>
 bool holds(const Signed<T>& value, base::VerificationMemo* memo) {
     const Format format = format_of<T>();
     const auto envelope = read_envelope(format, format.what, value.envelope);
-    if (!envelope || envelope->signer != value.authority) return false;
+    const SignedCertificate* certificate = certificate_in(value.value);
+    if (!envelope || envelope->signer != (certificate != nullptr ? certificate->value.issuer : value.authority))
+        return false;
+    if (certificate != nullptr && (certificate->authority != value.authority || !signature_holds(*certificate, memo)))
+        return false;
     const auto verify = [&] {
         return base::verify(envelope->signer, signed_ticket(format.domain, envelope->body), envelope->signature);
     };
@@ -218,24 +245,19 @@ Opened<T> open(std::string_view what, base::ByteView bytes, base::VerificationMe
 }
 
 template <typename T>
-Signed<T> sign_value(const base::SecretKey& authority, T value) {
+Signed<T> sign_value(const base::SecretKey& key, T value) {
     const auto valid = check(value);
     GRAPEVINE_ASSERT(valid.has_value(), "an authority signs what keeps the rules only");
     const Format format = format_of<T>();
     const base::Bytes body = body_of(value);
     Writer out(envelope_size(body.size()));
     out.u8(format.kind);
-    out.raw(authority.id().view());
+    out.raw(key.id().view());
     out.bytes(body);
-    out.raw(authority.sign(signed_ticket(format.domain, body)));
-    return {authority.id(), std::move(value), out.take()};
-}
-
-std::string_view trimmed(std::string_view text) {
-    constexpr std::string_view kSpace = " \t\r\n";
-    const std::size_t first = text.find_first_not_of(kSpace);
-    if (first == std::string_view::npos) return {};
-    return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
+    out.raw(key.sign(signed_ticket(format.domain, body)));
+    const SignedCertificate* certificate = certificate_in(value);
+    const base::EndpointId authority = certificate != nullptr ? certificate->authority : key.id();
+    return {authority, std::move(value), out.take()};
 }
 
 // Characters of the longest text.
@@ -257,7 +279,7 @@ base::Error text_error(const Format& format, std::string_view what, std::string_
 template <typename T>
 base::Result<Signed<T>> parse_text(std::string_view untrimmed) {
     const Format format = format_of<T>();
-    const std::string_view text = trimmed(untrimmed);
+    const std::string_view text = base::trimmed(untrimmed);
     const std::string what = std::string(format.what) + " '" + base::printable(text, kQuotedMax) + "'";
     if (text.empty()) return base::invalid(what + ": is empty");
     if (text.size() > text_max(format))
@@ -287,30 +309,22 @@ base::Status check_version(std::uint8_t version, std::uint8_t expected = kAdmiss
     return base::invalid("version " + std::to_string(version) + " where " + std::to_string(expected) + " is known");
 }
 
-// The serial may not be chosen yet, so the longest one counts.
-base::Status check_topics(AdmissionTicket ticket) {
-    const auto& grants = ticket.topics;
-    if (grants.size() > kPatternsMax) return base::invalid("topics: at most 16 grants");
-    for (const TopicGrant& grant : grants)
-        if (auto valid = check_pattern(grant.pattern); !valid) return valid;
-    if (std::ranges::adjacent_find(grants, std::greater_equal<>()) != grants.end())
-        return base::invalid("topics: grants must ascend, each named once");
-    ticket.serial = std::numeric_limits<std::uint64_t>::max();
-    if (grants.empty() || envelope_size(body_of(ticket).size()) <= kAdmissionTicketMax) return {};
-    return base::invalid("topics: with these patterns the ticket has more than 726 bytes");
+base::Status check_issuance(const AdmissionTicket& ticket, const Issuance& issuance) {
+    const IssuerCertificate& certificate = issuance.certificate.value;
+    if (certificate.mesh != ticket.mesh) return base::invalid("certificate: is for another mesh");
+    if (ticket.use != AdmissionUse::member) return base::invalid("use: an issuer admits only members");
+    if (ticket.expires_unix_s > certificate.expires_unix_s)
+        return base::invalid("expiry: is later than that of the issuer's certificate");
+    if (issuance.sponsors.size() > kSponsorsMax) return base::invalid("sponsors: at most 8");
+    return check_within(ticket.rights(), certificate.rights);
 }
 
-base::Status check_types(const AdmissionTicket& ticket) {
-    const auto& types = ticket.types;
-    if (types.size() > kTicketTypesMax)
-        return base::invalid("types: " + std::to_string(types.size()) + " items where " +
-                             std::to_string(kTicketTypesMax) + " are allowed");
-    if (ticket.use == AdmissionUse::visitor && !types.empty()) return base::invalid("types: a visitor has none");
-    for (const auto& type : types)
-        if (auto valid = check_name("type", type); !valid) return valid;
-    const auto unordered = std::adjacent_find(types.begin(), types.end(), std::greater_equal<>());
-    if (unordered != types.end()) return base::invalid("types: must ascend, each named once");
-    return {};
+// The serial may not be chosen yet, and renewals add sponsors. So the longest ones count.
+base::Status check_ticket_size(AdmissionTicket ticket) {
+    ticket.serial = std::numeric_limits<std::uint64_t>::max();
+    if (ticket.issuance) ticket.issuance->sponsors.resize(kSponsorsMax);
+    if (envelope_size(body_of(ticket).size()) <= kAdmissionTicketMax) return {};
+    return base::invalid("topics: with these patterns the ticket has more than 726 bytes");
 }
 
 }  // namespace
@@ -323,7 +337,7 @@ void write_grant(Writer& out, const AdmissionTicket& ticket) {
     for (const auto& type : ticket.types)
         out.text(type);
     out.varint(ticket.expires_unix_s);
-    if (ticket.topics.empty()) return;
+    if (ticket.topics.empty() && !ticket.issuance) return;
     out.varint(ticket.topics.size());
     for (const TopicGrant& grant : ticket.topics) {
         out.u8(static_cast<std::uint8_t>(grant.right));
@@ -331,19 +345,17 @@ void write_grant(Writer& out, const AdmissionTicket& ticket) {
     }
 }
 
-base::Status check_expiry(std::uint64_t expires_unix_s) {
-    if (expires_unix_s == 0) return base::invalid("expiry: must be given, every ticket expires");
-    if (expires_unix_s > kExpiryMax)
-        return base::invalid("expiry: " + std::to_string(expires_unix_s) + " s lie after the year 9999");
-    return {};
-}
-
 base::Status check(const AdmissionTicket& ticket) {
-    const std::uint8_t version = ticket.topics.empty() ? kAdmissionVersion : kTopicGrantsVersion;
+    const std::uint8_t version = ticket.issuance         ? kIssuedVersion
+                                 : ticket.topics.empty() ? kAdmissionVersion
+                                                         : kTopicGrantsVersion;
     if (auto valid = check_version(ticket.version, version); !valid) return valid;
     if (auto valid = check_name("mesh", ticket.mesh); !valid) return valid;
-    if (auto valid = check_types(ticket); !valid) return valid;
-    if (auto valid = check_topics(ticket); !valid) return valid;
+    if (auto valid = check(ticket.rights()); !valid) return valid;
+    if (ticket.use == AdmissionUse::visitor && !ticket.types.empty()) return base::invalid("types: a visitor has none");
+    if (auto valid = ticket.issuance ? check_issuance(ticket, *ticket.issuance) : base::Status{}; !valid) return valid;
+    if (auto valid = ticket.version > kAdmissionVersion ? check_ticket_size(ticket) : base::Status{}; !valid)
+        return valid;
     return check_expiry(ticket.expires_unix_s);
 }
 
@@ -372,10 +384,6 @@ std::string_view name(AdmissionUse use) {
     return use == AdmissionUse::member ? "member" : "visitor";
 }
 
-std::string_view name(TopicRight right) {
-    return right == TopicRight::publish ? "publish" : right == TopicRight::subscribe ? "subscribe" : "keep";
-}
-
 std::string_view name(AdmissionFault fault) {
     switch (fault) {
         case AdmissionFault::malformed: return "malformed";
@@ -388,8 +396,8 @@ std::string_view name(AdmissionFault fault) {
     return "unknown";
 }
 
-SignedTicket sign_ticket(const base::SecretKey& authority, AdmissionTicket ticket) {
-    return sign_value(authority, std::move(ticket));
+SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket) {
+    return sign_value(key, std::move(ticket));
 }
 SignedRevocations sign_revocations(const base::SecretKey& authority, RevocationList list) {
     return sign_value(authority, std::move(list));

@@ -9,7 +9,8 @@
 // mesh's topic too.
 //
 // Body of a ticket, in postcard: version u8 · mesh · node id (32 bytes) · use u8 · list of types · expiry u64 · serial
-// u64; in version 2 a list of grants (right u8, pattern) comes before the serial.
+// u64; in version 2 a list of grants (right u8, pattern) comes before the serial. In version 3 they are followed by the
+// issuer's certificate (bytes) · admitted u64 · invitation (8 bytes) · ephemeral bool · sponsors.
 // Body of a list: version u8 · mesh · list version u64 · count, then for each ticket revoked, by serial: the
 // serial's distance from the one before (the first: from 0) u64 · expiry u64. Expiries are in seconds since the epoch.
 //
@@ -24,10 +25,13 @@
 //  5. A list can also revoke a whole node, and a serial can hold the time of signing (revoked_nodes.hpp).
 //  6. A ticket has version 2 exactly if it grants topics, so that others stay good for earlier releases. Its grants
 //     ascend strictly, and must leave it within kAdmissionTicketMax.
+//  7. A ticket has version 3 exactly if an issuer has signed it (issuer_certificate.hpp). The envelope then names the
+//     issuer, and Signed::authority is that of the certificate. A ticket that exceeds its certificate is malformed.
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,29 +41,31 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/verification_memo.hpp"
+#include "wire/issuer_certificate.hpp"
+#include "wire/rights.hpp"
 
 namespace grapevine::wire {
 
 inline constexpr std::uint8_t kAdmissionVersion = 1;
 inline constexpr std::uint8_t kTopicGrantsVersion = 2;     // Of a ticket.
+inline constexpr std::uint8_t kIssuedVersion = 3;          // Likewise.
 inline constexpr std::uint8_t kRevocationListKind = 0x10;  // Of an envelope; see digest.hpp for the others.
 inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
-inline constexpr std::size_t kTicketTypesMax = 8;
 inline constexpr std::size_t kRevokedMax = 256;
-inline constexpr std::size_t kAdmissionTicketMax = 726;       // Bytes: the longest names, eight types.
-inline constexpr std::size_t kRevocationListMax = 4057;       // Bytes: what iroh-gossip carries, kGossipContentMax.
-inline constexpr std::uint64_t kExpiryMax = 253'402'300'799;  // The last second of the year 9999.
+inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: the longest names, eight types.
+inline constexpr std::size_t kRevocationListMax = 4057;  // Bytes: what iroh-gossip carries, kGossipContentMax.
 
 enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
 std::string_view name(AdmissionUse use);
 
-enum class TopicRight : std::uint8_t { publish = 0, subscribe = 1, keep = 2 };
-std::string_view name(TopicRight right);
-
-struct TopicGrant {
-    TopicRight right = TopicRight::subscribe;
-    std::string pattern;  // topic_names.hpp
-    friend auto operator<=>(const TopicGrant&, const TopicGrant&) = default;
+// What an issuer adds to a ticket. A renewal keeps all but the certificate and the sponsors.
+struct Issuance {
+    SignedCertificate certificate;
+    std::uint64_t admitted_unix_ms = 0;
+    std::uint64_t invitation = 0;  // The first eight bytes of its key. 0: the node is an issuer.
+    bool is_ephemeral = false;     // It has no grace.
+    Sponsors sponsors{};
+    friend bool operator==(const Issuance&, const Issuance&) = default;
 };
 
 struct AdmissionTicket {
@@ -70,7 +76,14 @@ struct AdmissionTicket {
     std::vector<std::string> types;  // Sorted, without duplicates. Empty: any; always so for a visitor.
     std::uint64_t expires_unix_s = 0;
     std::uint64_t serial = 0;
-    std::vector<TopicGrant> topics{};  // At most kPatternsMax.
+    std::vector<TopicGrant> topics{};    // At most kPatternsMax.
+    std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
+    [[nodiscard]] Rights rights() const { return {types, topics}; }
+    // Null: none has signed it.
+    [[nodiscard]] const base::EndpointId* issuer() const {
+        return issuance ? &issuance->certificate.value.issuer : nullptr;
+    }
+    [[nodiscard]] bool is_issuers_own() const { return issuance && *issuer() == node; }
     friend bool operator==(const AdmissionTicket&, const AdmissionTicket&) = default;
 };
 
@@ -94,24 +107,15 @@ struct RevocationList {
     friend bool operator==(const RevocationList&, const RevocationList&) = default;
 };
 
-// What an authority signed, with its bytes as signed.
-template <typename T>
-struct Signed {
-    base::EndpointId authority;
-    T value;
-    base::Bytes envelope;
-    friend bool operator==(const Signed&, const Signed&) = default;
-};
 using SignedTicket = Signed<AdmissionTicket>;
 using SignedRevocations = Signed<RevocationList>;
 
 // Checks times, limits and names. The error names the field and the rule, without saying of what it is a field.
 base::Status check(const AdmissionTicket& ticket);
 base::Status check(const RevocationList& list);
-base::Status check_expiry(std::uint64_t expires_unix_s);
 
-// The value must pass check() (our own bug otherwise).
-SignedTicket sign_ticket(const base::SecretKey& authority, AdmissionTicket ticket);
+// The value must pass check() (our own bug otherwise). `key` is the ticket's issuer, or else the authority.
+SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket);
 SignedRevocations sign_revocations(const base::SecretKey& authority, RevocationList list);
 
 enum class AdmissionFault : std::uint8_t {
@@ -136,8 +140,8 @@ struct AdmissionError {
 tl::expected<SignedTicket, AdmissionError> read_ticket(base::ByteView envelope);
 tl::expected<SignedRevocations, AdmissionError> read_revocations(base::ByteView envelope);
 
-// Whether the authority named in the envelope signed it; which authority counts is for the caller to say. A signature
-// that `memo` knows is not verified again; one that holds is added.
+// Whether Signed::authority signed it, itself or through an issuer; which authority counts is for the caller to say. A
+// signature that `memo` knows is not verified again; one that holds is added.
 [[nodiscard]] bool signature_holds(const SignedTicket& ticket, base::VerificationMemo* memo = nullptr);
 [[nodiscard]] bool signature_holds(const SignedRevocations& list, base::VerificationMemo* memo = nullptr);
 

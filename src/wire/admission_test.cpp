@@ -249,8 +249,8 @@ TEST(Admission, FaultsAreToldApart) {
               "admission ticket: 727 bytes where 726 are allowed");
     EXPECT_EQ(ticket_error(base::Bytes(kAdmissionTicketMax + 1)).fault, AdmissionFault::oversized);
     EXPECT_EQ(list_error(base::Bytes(kRevocationListMax + 1)).fault, AdmissionFault::oversized);
-    EXPECT_EQ(ticket_error(ticket_envelope("03")).fault, AdmissionFault::unknown_version) << "whatever its form";
-    EXPECT_EQ(ticket_error(ticket_envelope("03")).message, "admission ticket: version 3 where 2 is known");
+    EXPECT_EQ(ticket_error(ticket_envelope("04")).fault, AdmissionFault::unknown_version) << "whatever its form";
+    EXPECT_EQ(ticket_error(ticket_envelope("04")).message, "admission ticket: version 4 where 3 is known");
     EXPECT_EQ(list_error(list_envelope("00")).fault, AdmissionFault::unknown_version);
     EXPECT_EQ(ticket_error(list_envelope(kListBody)).fault, AdmissionFault::unknown_kind);
     EXPECT_EQ(ticket_error(list_envelope(kListBody)).message, "admission ticket: kind 16 where 17 is expected");

@@ -214,12 +214,12 @@ Claim any_claim(base::Rng& rng) {
 }
 
 MeshFrame any_mesh_frame(base::Rng& rng) {
-    switch (rng.below(14)) {
+    switch (rng.below(15)) {
         case 0:
             return Hello{
                 any_integer<std::uint8_t>(rng),      any_name(rng),    any_name(rng),  any_integer<std::uint64_t>(rng),
                 any_bytes(rng, kAdmissionTicketMax), any_context(rng), any_times(rng), any_release(rng)};
-        case 1: return Refused{static_cast<RefusalCode>(rng.below(5)), any_name(rng)};
+        case 1: return Refused{static_cast<RefusalCode>(rng.below(5)), any_name(rng), any_bytes(rng, 40)};
         case 2: return Ping{any_integer<std::uint64_t>(rng), any_context(rng)};
         case 3: return Pong{any_integer<std::uint64_t>(rng), any_context(rng), any_times(rng)};
         case 4: return Echo{any_bytes(rng, 2000)};
@@ -238,6 +238,7 @@ MeshFrame any_mesh_frame(base::Rng& rng) {
         case 12:
             return Located{rng.chance(0.5) ? std::optional(any_socket_addr(rng)) : std::nullopt,
                            any_integer<std::uint16_t>(rng)};
+        case 13: return AdmissionFrame{any_bytes(rng, 100)};
         default: return any_turn(rng);
     }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "wire/addr_codec.hpp"
+#include "wire/admission_messages.hpp"
 #include "wire/postcard.hpp"
 
 namespace grapevine::wire {
@@ -13,6 +14,7 @@ enum class Tag : std::uint8_t {
     hello = 0x01,
     refused = 0x02,
     revocations = 0x03,
+    admission = 0x04,
     ping = 0x10,
     pong = 0x11,
     echo = 0x12,
@@ -29,15 +31,16 @@ enum RangeContent : std::uint8_t { kNothing = 0, kSummary = 1, kEntries = 2 };
 
 Tag tag_of(const MeshFrame& frame) {
     constexpr std::array<Tag, std::variant_size_v<MeshFrame>> kTags{
-        Tag::hello,    Tag::refused,     Tag::ping,     Tag::pong,     Tag::echo,      Tag::sync,   Tag::resolve,
-        Tag::resolved, Tag::revocations, Tag::observed, Tag::punch_me, Tag::introduce, Tag::locate, Tag::located};
+        Tag::hello,    Tag::refused,   Tag::ping,     Tag::pong,        Tag::echo,
+        Tag::sync,     Tag::resolve,   Tag::resolved, Tag::revocations, Tag::observed,
+        Tag::punch_me, Tag::introduce, Tag::locate,   Tag::located,     Tag::admission};
     return kTags[frame.index()];
 }
 
 std::optional<FrameRule> rule_of(std::uint8_t tag) {
     switch (static_cast<Tag>(tag)) {
         case Tag::hello: return FrameRule{"hello", kMeshSmallFrameMax};
-        case Tag::refused: return FrameRule{"refused", kMeshSmallFrameMax};
+        case Tag::refused: return FrameRule{"refused", kMeshSmallFrameMax + kRefusalDetailMax};
         case Tag::ping: return FrameRule{"ping", kMeshSmallFrameMax};
         case Tag::pong: return FrameRule{"pong", kMeshSmallFrameMax};
         case Tag::echo: return FrameRule{"echo", kMeshFrameMax};
@@ -45,6 +48,7 @@ std::optional<FrameRule> rule_of(std::uint8_t tag) {
         case Tag::resolve: return FrameRule{"resolve", kMeshSmallFrameMax};
         case Tag::resolved: return FrameRule{"resolved", kMeshFrameMax};
         case Tag::revocations: return FrameRule{"revocations", kMeshRevocationsMax};
+        case Tag::admission: return FrameRule{"admission", kMeshFrameMax};
         case Tag::observed: return FrameRule{"observed address", kMeshSmallFrameMax};
         case Tag::punch_me: return FrameRule{"punch me", kMeshSmallFrameMax};
         case Tag::introduce: return FrameRule{"introduce", kMeshSmallFrameMax};
@@ -71,6 +75,11 @@ void write(Writer& out, const Hello& hello) {
 void write(Writer& out, const Refused& refused) {
     out.u8(static_cast<std::uint8_t>(refused.code));
     out.text(refused.text);
+    if (!refused.detail.empty()) TrailingFields(out).present().bytes(refused.detail);
+}
+
+void write(Writer& out, const AdmissionFrame& frame) {
+    out.bytes(frame.message);
 }
 
 void write(Writer& out, const Ping& ping) {
@@ -159,6 +168,10 @@ void write(Writer& out, const SyncTurn& turn) {
     write_context(out, turn.context);
 }
 
+base::Bytes copy_of(base::ByteView bytes) {
+    return {bytes.begin(), bytes.end()};
+}
+
 std::string read_name(Reader& in, std::string_view what) {
     auto name = parse_name(what, base::as_text(in.bytes(what, kMeshSmallFrameMax)));
     if (name) return *std::move(name);
@@ -203,6 +216,7 @@ Refused read_refused(Reader& in) {
     refused.text = base::to_text(in.bytes("text", kRefusalTextMax));
     const auto printable = [](char c) { return c >= 0x20 && c < 0x7f; };
     if (!std::all_of(refused.text.begin(), refused.text.end(), printable)) in.fail("text", "must be printable ASCII");
+    if (in.has_trailing("detail")) refused.detail = copy_of(in.bytes("detail", kRefusalDetailMax));
     return refused;
 }
 
@@ -319,6 +333,7 @@ MeshFrame read_frame(Tag tag, Reader& in) {
         case Tag::resolve: return read_resolve(in);
         case Tag::resolved: return read_resolved(in);
         case Tag::revocations: return read_revocations_frame(in);
+        case Tag::admission: return AdmissionFrame{copy_of(in.bytes("message", kAdmissionMessageMax))};
         case Tag::observed: return ObservedAddress{read_socket_addr(in)};
         case Tag::punch_me: return read_punch_me(in);
         case Tag::introduce: return read_introduce(in);

@@ -7,10 +7,11 @@
 // stream is served before that. Bytes after the known fields are ignored, so later releases can add fields.
 //
 //   Hello              version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release
-//   Refused            code u8, text
+//   Refused            code u8, text, optionally a detail (bytes)
 //   Ping               nonce u64, context
 //   Pong               nonce u64, context, times
 //   Echo, Revocations  bytes
+//   AdmissionFrame     bytes
 //   SyncTurn           lists of ranges, wanted ids, signed messages and tombstones (id, sequence); context
 //   Resolve, Resolved  see resolve.hpp
 //   ObservedAddress    an address: `00`, 4 bytes and port u16, or `01`, 16 bytes and port
@@ -54,6 +55,7 @@ inline constexpr std::size_t kMeshRevocationsMax = kRevocationListMax + 64;  // 
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
+inline constexpr std::size_t kRefusalDetailMax = 4608;     // A record, and the rest of its answer.
 inline constexpr std::size_t kSyncRangesMax = 256;         // Ranges of one frame.
 inline constexpr std::size_t kSyncItemsMax = 512;          // (id, sequence) pairs of one frame, over all ranges.
 inline constexpr std::size_t kSyncSignedMessagesMax = 64;  // Signed messages of one frame.
@@ -73,7 +75,8 @@ struct Hello {                 // Tag 0x01.
 enum class RefusalCode : std::uint8_t { wrong_mesh = 0, bad_version = 1, busy = 2, not_admitted = 3, protocol = 4 };
 struct Refused {  // Tag 0x02.
     RefusalCode code = RefusalCode::protocol;
-    std::string text;  // Printable ASCII.
+    std::string text;      // Printable ASCII.
+    base::Bytes detail{};  // A TicketAnswer (admission_messages.hpp) of at most kRefusalDetailMax; empty: none.
     friend bool operator==(const Refused&, const Refused&) = default;
 };
 struct Ping {  // Tag 0x10.
@@ -127,6 +130,11 @@ struct Revocations {       // Tag 0x03.
     friend bool operator==(const Revocations&, const Revocations&) = default;
 };
 
+struct AdmissionFrame {   // Tag 0x04.
+    base::Bytes message;  // Unexamined, at most kAdmissionMessageMax (admission_messages.hpp).
+    friend bool operator==(const AdmissionFrame&, const AdmissionFrame&) = default;
+};
+
 // Where the sender sees the one to whom it is said: behind a NAT, nobody knows that of itself. Said once on a new
 // session; nothing answers it. After QUIC's OBSERVED_ADDRESS (draft-ietf-quic-address-discovery).
 struct ObservedAddress {  // Tag 0x13.
@@ -174,7 +182,7 @@ struct Located {                              // Tag 0x17.
 
 // Resolve has tag 0x21, Resolved 0x22.
 using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, Revocations,
-                               ObservedAddress, PunchMe, Introduce, Locate, Located>;
+                               ObservedAddress, PunchMe, Introduce, Locate, Located, AdmissionFrame>;
 
 // A caller keeps to the limits above. The lists of a SyncTurn at their limits together may pass kMeshFrameMax, which
 // the peer refuses: whoever fills one keeps payload_size() within it.

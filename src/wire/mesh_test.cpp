@@ -252,7 +252,7 @@ TEST(Mesh, FieldsThatCameLaterAreIgnored) {
 
 TEST(Mesh, FramesOfLaterReleasesArePassedOverAndCounted) {
     MeshFrameReader reader;
-    reader.feed(hex("10 02 ac02  7f 03 010203  04 00  11 01 07  7f 02 01"));
+    reader.feed(hex("10 02 ac02  7f 03 010203  05 00  11 01 07  7f 02 01"));
     EXPECT_EQ(drain(reader), (std::vector<MeshFrame>{Ping{300}, Pong{7}}));
     EXPECT_EQ(reader.take_unknown(), 2U);
     EXPECT_EQ(reader.take_unknown(), 0U);

@@ -132,4 +132,20 @@ void Reader::fail(std::string_view field, std::string_view rule) {
     error_ = base::Error{base::ErrorCode::invalid, std::move(message)};
 }
 
+void write_eight(Writer& out, std::uint64_t value) {
+    for (int shift = 56; shift >= 0; shift -= 8)
+        out.u8(static_cast<std::uint8_t>(value >> static_cast<unsigned>(shift)));
+}
+
+std::uint64_t read_eight(Reader& in, std::string_view field) {
+    return first_eight(in.array<8>(field));
+}
+
+std::uint64_t first_eight(base::ByteView bytes) {
+    std::uint64_t value = 0;
+    for (const std::uint8_t byte : bytes.first(8))
+        value = value << 8U | byte;
+    return value;
+}
+
 }  // namespace grapevine::wire

@@ -134,4 +134,10 @@ private:
     std::optional<base::Error> error_;
 };
 
+// Eight bytes, big-endian: for numbers that are random, which a varint would make longer.
+void write_eight(Writer& out, std::uint64_t value);
+std::uint64_t read_eight(Reader& in, std::string_view field);
+// Of at least eight bytes.
+[[nodiscard]] std::uint64_t first_eight(base::ByteView bytes);
+
 }  // namespace grapevine::wire

@@ -23,6 +23,7 @@
 #include "wire/digest.hpp"
 #include "wire/generators_testing.hpp"
 #include "wire/gossip.hpp"
+#include "wire/issuer_testing.hpp"
 #include "wire/mesh.hpp"
 #include "wire/summary.hpp"
 #include "wire/vectors_testing.hpp"
@@ -163,6 +164,44 @@ Format revocations() {
             }};
 }
 
+// A format of which there is one fixed value of each kind. `again` gives the bytes of what it reads.
+Format samples(std::vector<base::Bytes> all, std::function<Again(base::ByteView)> again) {
+    return {all.size(),
+            [all](base::Rng& rng) {
+                const std::size_t kind = rng.index(all.size());
+                return std::pair(kind, all[kind]);
+            },
+            std::move(again)};
+}
+
+// Readers compare these with their own encoding.
+Format signed_by_issuers() {
+    std::vector<base::Bytes> all{sign_ticket(key_of(100), testing::sample_issued_ticket()).envelope,
+                                 sign_application(testing::sample_token(), key_of(1).id(), Lifetime::lasting),
+                                 base::to_bytes(token_text(testing::sample_token()))};
+    for (const SignedRecord& record : testing::sample_records())
+        all.push_back(record.envelope);
+    return samples(all, [](base::ByteView bytes) -> Again {
+        const auto application = read_application(bytes);
+        const auto record = read_record(bytes);
+        const bool holds = open_ticket(bytes) || parse_token(base::as_text(bytes)) ||
+                           (record && signature_holds(*record)) ||
+                           (application && signature_holds(*application, bytes));
+        if (!holds) return refused(base::Error{{}, "is no ticket, application, token or record that holds"});
+        return base::Bytes(bytes.begin(), bytes.end());
+    });
+}
+
+Format admission_messages() {
+    std::vector<base::Bytes> all;
+    std::ranges::transform(testing::sample_admission_messages(), std::back_inserter(all), encode_admission_message);
+    return samples(all, [](base::ByteView bytes) -> Again {
+        const auto message = decode_admission_message(bytes);
+        if (!message) return refused(message.error());
+        return encode_admission_message(*message);
+    });
+}
+
 Format topic_messages() {
     return {2,
             [](base::Rng& rng) {
@@ -198,6 +237,8 @@ const std::map<std::string, Format>& formats() {
         {"summary", summaries()},
         {"admission-ticket", tickets()},
         {"revocation-list", revocations()},
+        {"issued", signed_by_issuers()},
+        {"admission-message", admission_messages()},
         {"topic-message", topic_messages()},
         {"endpoint-ticket", endpoint_tickets()},
     };

@@ -16,19 +16,12 @@ constexpr std::uint64_t kHashMask = (std::uint64_t{1} << kHashBits) - 1;
 constexpr std::uint64_t kSecondMax = ~std::uint64_t{0} >> kHashBits;
 constexpr std::uint64_t kMomentMax = 50'000'000'000;
 
-std::uint64_t first_eight(const std::uint8_t* bytes) {
-    std::uint64_t value = 0;
-    for (int i = 0; i < 8; ++i)
-        value = value << 8U | bytes[i];
-    return value;
-}
-
 std::uint64_t hash_of(const AdmissionTicket& ticket, std::uint64_t second) {
     Writer out(128);
     out.text("grapevine dated serial 1");
     out.varint(second);
     write_grant(out, ticket);
-    return first_eight(base::blake3(out.take()).data()) & kHashMask;
+    return first_eight(base::blake3(out.take())) & kHashMask;
 }
 
 }  // namespace
@@ -44,8 +37,12 @@ std::optional<std::uint64_t> signed_at(const AdmissionTicket& ticket) {
     return second;
 }
 
+std::uint64_t admitted_unix_ms(const AdmissionTicket& ticket) {
+    return ticket.issuance ? ticket.issuance->admitted_unix_ms : signed_at(ticket).value_or(0) * 1000;
+}
+
 std::uint64_t number_of(const base::EndpointId& node) {
-    return first_eight(node.bytes.data());
+    return first_eight(node.view());
 }
 
 RevokedTicket revoked_node(const base::EndpointId& node, std::uint64_t signed_until_unix_s) {
@@ -59,10 +56,9 @@ std::optional<std::uint64_t> signed_until(const RevokedTicket& entry) {
 }
 
 std::string node_digits(const RevokedTicket& entry) {
-    base::Bytes bytes;
-    for (int shift = 56; shift >= 0; shift -= 8)
-        bytes.push_back(static_cast<std::uint8_t>(entry.serial >> static_cast<unsigned>(shift)));
-    return base::hex_encode(bytes);
+    Writer out;
+    write_eight(out, entry.serial);
+    return base::hex_encode(out.take());
 }
 
 std::optional<std::uint64_t> signed_until(const RevocationList& list, const base::EndpointId& node) {
@@ -74,7 +70,7 @@ bool revokes(const RevocationList& list, const AdmissionTicket& ticket) {
     const RevokedTicket* entry = list.find(ticket.serial);
     if (entry != nullptr && !signed_until(*entry)) return true;
     const auto until = signed_until(list, ticket.node);
-    return until && signed_at(ticket).value_or(0) <= *until;
+    return until && admitted_unix_ms(ticket) / 1000 <= *until;
 }
 
 }  // namespace grapevine::wire

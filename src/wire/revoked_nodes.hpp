@@ -28,6 +28,8 @@ inline constexpr std::uint64_t kRevokedNodeFrom = 200'000'000'000;  // In the ye
 std::uint64_t dated_serial(const AdmissionTicket& ticket, std::uint64_t signed_unix_s);
 // When the ticket was signed; nothing: it does not say.
 std::optional<std::uint64_t> signed_at(const AdmissionTicket& ticket);
+// When its node was admitted: the same, unless it is a renewed ticket. 0: it does not say.
+std::uint64_t admitted_unix_ms(const AdmissionTicket& ticket);
 
 std::uint64_t number_of(const base::EndpointId& node);
 // `signed_until_unix_s`: at most 50 billion, the year 3554.

@@ -6,6 +6,7 @@ import { Alerts } from './pages/Alerts';
 import { Cache } from './pages/Cache';
 import { Chaos } from './pages/Chaos';
 import { Charts } from './pages/Charts';
+import { Members } from './pages/Members';
 import { Messages } from './pages/Messages';
 import { NodeDetail } from './pages/NodeDetail';
 import { Nodes } from './pages/Nodes';
@@ -30,6 +31,8 @@ function View({ route: { page, rest, query } }: { route: Route }): React.JSX.Ele
       return <Cache query={query} />;
     case 'topics':
       return <Topics query={query} />;
+    case 'members':
+      return <Members query={query} />;
     case 'timeline':
       return <Timeline query={query} />;
     case 'messages':

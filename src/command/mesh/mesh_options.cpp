@@ -7,6 +7,7 @@
 #include "admission/calendar.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "cli/json.hpp"
 #include "io/files/admission_files.hpp"
 #include "io/files/files.hpp"
 #include "io/files/key_file.hpp"
@@ -42,6 +43,42 @@ base::Result<io::Authority> authority_of(const cli::Parsed& parsed) {
     auto authority = io::read_authority_file(parsed.text("--authority"));
     if (authority && parsed.has("--mesh")) authority->mesh = parsed.text("--mesh");
     return authority;
+}
+
+std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed) {
+    std::vector<wire::TopicGrant> topics;
+    for (const wire::TopicRight right : wire::kTopicRights)
+        for (const std::string& pattern : parsed.list("--" + std::string(wire::name(right))))
+            topics.push_back({right, pattern});
+    return topics;
+}
+
+void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request) {
+    for (const wire::TopicRight right : wire::kTopicRights)
+        if (const std::string flag = "--" + std::string(wire::name(right)); parsed.has(flag))
+            request[wire::name(right)] = cli::json_texts(parsed.list(flag));
+}
+
+// With these defaults, every issuer may be away for two weeks, and a laptop for three months and a half.
+std::vector<cli::Flag> certificate_flags() {
+    return {{"--ticket-life", cli::Arity::one, "TIME", "of the issuer's tickets; they are renewed before half of it",
+             "30d"},
+            {"--grace", cli::Arity::one, "TIME", "for so long after its end, a ticket is still renewed", "90d"}};
+}
+
+base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts) {
+    using std::chrono::seconds;
+    constexpr seconds kPeriodMax(wire::kIssuerPeriodMaxS), kLifeMin(wire::kTicketLifeMinS);
+    const auto valid = base::parse_duration(lasts, parsed.text(lasts, kCertificateLife), {kLifeMin, kLifetimes.most});
+    const auto life =
+        base::parse_duration("--ticket-life", parsed.text("--ticket-life", "30d"), {kLifeMin, kPeriodMax});
+    const auto grace = base::parse_duration("--grace", parsed.text("--grace", "90d"), {{}, kPeriodMax});
+    for (const auto* time : {&valid, &life, &grace})
+        if (!*time) return tl::unexpected(time->error());
+    const auto in_seconds = [](base::Duration time) { return static_cast<std::uint64_t>(time / seconds(1)); };
+    const std::uint64_t now_s = wall_now().unix_ms / 1000;
+    return wire::IssuerCertificate{
+        {}, {}, {{}, wire::all_topics()}, now_s, now_s + in_seconds(*valid), in_seconds(*life), in_seconds(*grace)};
 }
 
 base::Result<base::EndpointId> parse_node_id(std::string_view flag, std::string_view text) {
@@ -88,8 +125,7 @@ base::Result<std::filesystem::path> admit_data_dir(const io::Authority& authorit
     ticket.mesh = authority.mesh;
     ticket.node = key->id();
     ticket.use = use;
-    for (const auto right : {wire::TopicRight::publish, wire::TopicRight::subscribe, wire::TopicRight::keep})
-        ticket.topics.push_back({right, "**"});
+    ticket.topics = wire::all_topics();
     ticket.expires_unix_s = wall.unix_ms / 1000 + kClusterTicketDays * 86'400;
     const auto made = admission::make_ticket(authority.key, std::move(ticket), wall);
     if (!made) return tl::unexpected(made.error());

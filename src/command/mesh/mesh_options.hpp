@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/json/object.hpp>
+
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
@@ -29,6 +31,16 @@ base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime 
 // The authority in the file of --authority, for the mesh of --mesh if that is given.
 inline constexpr cli::Flag kAuthorityFlag{"--authority", cli::Arity::one, "FILE", "the mesh's authority; required"};
 base::Result<io::Authority> authority_of(const cli::Parsed& parsed);
+
+// --publish, --subscribe and --keep.
+std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);
+// The same as members of a request.
+void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request);
+
+// --ticket-life and --grace; and a certificate by them and by the flag `lasts`, for all types and topics.
+std::vector<cli::Flag> certificate_flags();
+inline constexpr std::string_view kCertificateLife = "260w";  // Five years, as an intermediate authority of X.509 has.
+base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts);
 
 // A node's id, or an endpoint ticket that has it.
 base::Result<base::EndpointId> parse_node_id(std::string_view flag, std::string_view text);

@@ -68,9 +68,7 @@ base::Result<wire::SignedTicket> ticket_of(const cli::Parsed& parsed) {
     ticket.use = *use;
     ticket.types = split_commas(parsed.text("--types"));
     ticket.expires_unix_s = *expires;
-    for (const auto right : {wire::TopicRight::publish, wire::TopicRight::subscribe, wire::TopicRight::keep})
-        for (const std::string& pattern : parsed.list("--" + std::string(wire::name(right))))
-            ticket.topics.push_back({right, pattern});
+    ticket.topics = topic_grants_of(parsed);
     return admission::make_ticket(authority->key, std::move(ticket), wall);
 }
 

@@ -17,6 +17,7 @@
 #include "command/shared/json_rows.hpp"
 #include "command/shared/node_choice.hpp"
 #include "command/shared/terminal.hpp"
+#include "grapevine/node_main_settings.hpp"
 #include "io/control/control_request.hpp"
 #include "io/control/json.hpp"
 #include "io/control/supervisor_registry.hpp"
@@ -42,7 +43,14 @@ base::ErrorCode code_named(std::string_view text) {
 base::Result<std::vector<io::NodeRecord>> running_nodes() {
     const auto dir = io::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
-    return io::NodeRegistry(*dir).list();
+    std::vector<io::NodeRecord> running = io::NodeRegistry(*dir).list();
+    // The node of `init` or `join` may run as a service, which has another user's registry.
+    const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
+    const auto text = io::read_file("state file", home / "node.json", io::kRecordBytesMax, io::Privacy::anyone);
+    const auto own = text && !home.empty() ? io::decode_record<io::NodeRecord>(*text) : base::invalid("");
+    if (own && io::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &io::NodeRecord::id) == 0)
+        running.push_back(*own);
+    return running;
 }
 
 // Whether it can do something for others: it answers, and is not critically ill.

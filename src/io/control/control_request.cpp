@@ -110,18 +110,6 @@ ControlRequest decode_distrust(RequestReader& in) {
     return DistrustRequest{decode_authority(in), in.flag("force")};
 }
 
-std::vector<std::string> decode_texts(RequestReader& in, std::string_view name) {
-    std::vector<std::string> texts;
-    const json::value* list = in.find(name);
-    if (list == nullptr) return texts;
-    if (!list->is_array() || !std::ranges::all_of(list->get_array(), &json::value::is_string))
-        in.refuse("request: '" + std::string(name) + "' must be a list of strings");
-    else
-        for (const json::value& text : list->get_array())
-            texts.emplace_back(text.get_string());
-    return texts;
-}
-
 ControlRequest decode_forwarding(RequestReader& in) {
     ForwardingRequest out;
     if (in.has("remove_service"))
@@ -129,8 +117,8 @@ ControlRequest decode_forwarding(RequestReader& in) {
     else if (in.has("remove_forward"))
         out.remove_forward = in.take("forward: ", StreamAddr::parse(in.text("remove_forward")));
     else
-        out.add = in.take("", parse_forward_rules({decode_texts(in, "expose"), decode_texts(in, "allow"),
-                                                   decode_texts(in, "proxy_protocol"), decode_texts(in, "forward")}));
+        out.add = in.take("", parse_forward_rules({in.texts("expose"), in.texts("allow"), in.texts("proxy_protocol"),
+                                                   in.texts("forward")}));
     return out;
 }
 
@@ -171,6 +159,13 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"revoke", decode_revoke},
                                                        {"trust", decode_trust},
                                                        {"distrust", decode_distrust},
+                                                       {"members", decoded_by<decode_members_request>},
+                                                       {"invite", decoded_by<decode_invite>},
+                                                       {"withdraw", decoded_by<decode_withdraw>},
+                                                       {"remove", decoded_by<decode_remove>},
+                                                       {"delegate", decoded_by<decode_delegate>},
+                                                       {"record", decoded_by<decode_mesh_record>},
+                                                       {"peer", decoded_by<decode_peer>},
                                                        {"fault", decoded_by<decode_fault>},
                                                        {"forwarding", decode_forwarding},
                                                        {"connections", plain<ConnectionsRequest>},

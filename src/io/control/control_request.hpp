@@ -14,6 +14,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "delivery/delivery_types.hpp"
+#include "io/control/member_request.hpp"
 #include "io/events/event_request.hpp"
 #include "io/faults/fault_spec.hpp"
 #include "io/forward/forward_rules.hpp"
@@ -103,7 +104,7 @@ using ControlRequest =
                  DeliverRequest, PubRequest, SubRequest, TopicsRequest, ResolveRequest, CacheRequest, WhyRequest,
                  AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest,
                  HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest,
-                 DialledRequest>;
+                 DialledRequest, MemberRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

@@ -20,6 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         GRAPEVINE_ASSERT(!request.error().message.empty(), "a refusal says why");
         GRAPEVINE_ASSERT(answer.find('\n') == std::string::npos, "an answer is one line");
     }
+    if (const auto card = io::parse_card(text))
+        GRAPEVINE_ASSERT(card->authority.has_value(), "a card names an authority");
     if (const auto frame = io::peek_client_frame({data, size}); frame && *frame)
         GRAPEVINE_ASSERT(io::kClientFrameHeadBytes + (*frame)->size() <= size, "a frame lies within what has come");
     if (const auto record = io::decode_record<io::NodeRecord>(text); record) {

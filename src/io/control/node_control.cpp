@@ -13,6 +13,7 @@
 #include "io/control/forward_view.hpp"
 #include "io/control/health_view.hpp"
 #include "io/control/ledger_view.hpp"
+#include "io/control/member_views.hpp"
 #include "io/control/network_view.hpp"
 #include "io/control/node_views.hpp"
 #include "io/control/why_view.hpp"
@@ -81,6 +82,7 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                                         host_.stack().services()->admission.trust(wanted.authority, host_.now()));
                    },
                    [&](const DistrustRequest& wanted) { answer_admission(client, distrust(wanted)); },
+                   [&](const MemberRequest& wanted) { answer_later(client, answer_member_request(host_, wanted)); },
                    [&](const ProduceRequest& wanted) { loads_.start_load(client, wanted); },
                    [&](const FaultRequest& wanted) {
                        if (!wanted.end) return begin_fault(client, wanted.spec);
@@ -163,12 +165,13 @@ void NodeControl::survey_topics(ClientId client, const TopicsRequest& wanted) {
 }
 
 void NodeControl::answer_admission(ClientId client, const base::Status& done) {
+    answer_later(client, done ? encode_admission(host_) : encode_control_error(done.error()));
+}
+
+void NodeControl::answer_later(ClientId client, std::string line) {
     host_.touch();
-    host_.runtime().defer([self = std::weak_ptr(self_), client, done] {
-        if (const auto control = self.lock()) {
-            NodeControl& that = **control;
-            that.server_->answer(client, done ? encode_admission(that.host_) : encode_control_error(done.error()));
-        }
+    host_.runtime().defer([self = std::weak_ptr(self_), client, line = std::move(line)] {
+        if (const auto control = self.lock()) (*control)->server_->answer(client, line);
     });
 }
 

@@ -70,8 +70,9 @@ private:
     void survey_topics(ClientId client, const TopicsRequest& wanted);
     void admit(ClientId client, const AdmitRequest& wanted);
     base::Status distrust(const DistrustRequest& wanted);
-    // When what was told is written down: the host tells of it in its next turn.
     void answer_admission(ClientId client, const base::Status& done);
+    // When what was told is written down: the host tells of it in its next turn.
+    void answer_later(ClientId client, std::string line);
     void begin_fault(ClientId client, const FaultSpec& wanted);
     std::size_t end_faults(ClientId client);
     void revoke(ClientId client, const RevokeRequest& wanted);

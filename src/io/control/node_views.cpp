@@ -105,6 +105,11 @@ void fill(json::object& out, const stack::AdmissionNews& event, const stack::Sta
         case stack::AdmissionEvent::ticket_ends: out["event"] = "ticket_ends"; break;
         case stack::AdmissionEvent::own_expired:
         case stack::AdmissionEvent::own_revoked: out["event"] = "own_ticket"; break;
+        case stack::AdmissionEvent::decided:
+            out["event"] = "decided";
+            out["action"] = event.action;
+            break;
+        default: break;
     }
     out["id"] = event.peer.hex();
     out["text"] = base::printable(event.text, kAdmissionTextMax);
@@ -333,6 +338,10 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
             [&](const stack::WatchReport& report) {
                 std::visit([&](const auto& seen) { fill(out, seen); }, report);
                 return true;
+            },
+            [&](const stack::AdmissionNews& news) {  // The later ones are issues of health.
+                fill(out, news, host.stack());
+                return news.event <= stack::AdmissionEvent::decided;
             },
             [](const stack::AppEvent&) { return false; },
             [&](const auto& seen) {

@@ -35,6 +35,18 @@ std::string RequestReader::text(std::string_view name, std::size_t bytes_max) {
     return value;
 }
 
+std::vector<std::string> RequestReader::texts(std::string_view name) {
+    std::vector<std::string> texts;
+    const boost::json::value* list = find(name);
+    if (list == nullptr) return texts;
+    if (!list->is_array() || !std::ranges::all_of(list->get_array(), &boost::json::value::is_string))
+        refuse("request: '" + std::string(name) + "' must be a list of strings");
+    else
+        for (const boost::json::value& text : list->get_array())
+            texts.emplace_back(text.get_string());
+    return texts;
+}
+
 bool RequestReader::flag(std::string_view name) {
     const boost::json::value* value = find(name);
     if (value != nullptr && !value->is_bool()) refuse(name, "true or false");

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <boost/json/object.hpp>
 
@@ -29,6 +30,8 @@ public:
     std::string text(std::string_view name, std::size_t bytes_max);
     // A string to be decoded; empty if it is absent or none.
     std::string code(std::string_view name);
+    // A list of strings; absent is empty.
+    std::vector<std::string> texts(std::string_view name);
     // Absent is false.
     bool flag(std::string_view name);
     struct Range {

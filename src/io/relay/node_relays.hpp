@@ -75,7 +75,7 @@ private:
     std::unique_ptr<RelayLinks> links_;
     std::unique_ptr<RelayHost> served_;
     std::vector<wire::RelayUrl> served_urls_;
-    // By what the clients of the served relay were judged last: the authority, its list of revocations, and the minute.
+    // By what the clients of the served relay were judged last: the authority, its revocations, and the minute.
     std::tuple<std::optional<base::EndpointId>, std::uint64_t, std::int64_t> judged_by_;
     std::uint64_t unknown_ = 0;  // Batches for an address that stands for nobody any more.
 };

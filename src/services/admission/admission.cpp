@@ -7,6 +7,7 @@
 
 #include "admission/calendar.hpp"
 #include "base/overloaded.hpp"
+#include "wire/join_token.hpp"
 
 namespace grapevine::services {
 
@@ -174,15 +175,45 @@ void Admission::on_revocations(ListSource source, base::ByteView envelope) {
     const base::Bytes list(envelope.begin(), envelope.end());
     if (changed && (source == ListSource::session || source == ListSource::here))
         overlay_.broadcast_on(overlay_.mesh_topic(), list);
-    // A revoked neighbour gets the list whole: it would have no time to ask for it.
+    tell_revoked(effects, list);
+    std::ranges::move(effects, std::back_inserter<admission::Effects>(wanted_));
+}
+
+base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional<base::WallTime> learned) {
+    const base::WallTime wall = state_.wall(kernel_.now());
+    admission::Effects effects;
+    auto taken = state_.gatekeeper().take_record(envelope, learned.value_or(wall), wall, effects);
+    if (learned)
+        std::erase_if(effects, [](const auto& one) { return std::holds_alternative<admission::RecordTaken>(one); });
+    tell_revoked(effects, {envelope.begin(), envelope.end()});
+    std::ranges::move(effects, std::back_inserter<admission::Effects>(wanted_));
+    return taken;
+}
+
+void Admission::on_record_taken(base::ByteView envelope) {
+    const auto record = wire::read_record(envelope);
+    for (const auto& listener : record_listeners_)
+        listener(*record);
+    if (std::holds_alternative<wire::Removal>(record->value.content)) return;
+    for (const auto& listener : listeners_)
+        listener();
+}
+
+std::vector<fabric::Pin> Admission::pins() const {
+    std::vector<fabric::Pin> pins;
+    for (const auto& [mesh, kept] : state_.gatekeeper().records().peerings())
+        if (const wire::Peering* with = peering(mesh)) pins.push_back({mesh, *with->authority, with->gateways});
+    return pins;
+}
+
+void Admission::tell_revoked(const admission::Effects& effects, const base::Bytes& message) {
     for (const admission::Effect& effect : effects) {
         const auto* revoked = std::get_if<admission::Revoked>(&effect);
         if (revoked == nullptr) continue;
         for (const admission::Holder& holder : revoked->holders)
             if (std::ranges::count(kernel_.mesh_neighbors(), holder.id) > 0)
-                overlay_.send_whole(holder.id, overlay_.mesh_topic(), list, wire::ScopeKind::swarm);
+                overlay_.send_whole(holder.id, overlay_.mesh_topic(), message, wire::ScopeKind::swarm);
     }
-    std::ranges::move(effects, std::back_inserter<admission::Effects>(wanted_));
 }
 
 void Admission::carry_out(admission::Effects& effects) {
@@ -197,7 +228,9 @@ void Admission::carry_out(admission::Effects& effects) {
                            for (const auto& holder : e.holders)
                                put_out(holder, "its ticket is revoked");
                        },
-                       [&](const admission::GrantExpired& e) { put_out(e.holder, "its ticket has expired"); },
+                       [&](const admission::GrantExpired& e) { put_out_expired(e.holder); },
+                       [&](const admission::RecordTaken& e) { on_record_taken(e.envelope); },
+                       [&](const admission::OwnTicketRestored&) { report_(TicketReplaced{state_.own_ticket()}); },
                        [&](const admission::GrantWithdrawn& e) {
                            put_out(e.holder, "by the new policy: " + std::string(admission::name(e.cause)));
                        },
@@ -222,6 +255,16 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     report_(AdmissionNews{AdmissionEvent::put_out, holder.id, std::string(why)});
     work_.tell(node::CloseSessions{holder.id});
     if (holder.use == admission::Use::member) cut_off(holder.id);
+}
+
+// It may have renewed its ticket while this node slept.
+void Admission::put_out_expired(const admission::Holder& holder) {
+    const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
+    const auto ticket = wire::read_ticket(entry != nullptr ? entry->digest().ticket : base::ByteView());
+    const bool may_renew = ticket && ticket->value.issuance;
+    const wire::EndpointAddr addr{holder.id, may_renew ? entry->digest().addrs : std::vector<wire::TransportAddr>()};
+    put_out(holder, "its ticket has expired");
+    if (may_renew) overlay_.remember(addr);
 }
 
 // No entry, no place in any closed topic, no link.
@@ -294,12 +337,17 @@ base::Status Admission::distrust(const base::EndpointId& authority, base::TimePo
 }
 
 // A refusal in another mesh is the outcome of a lookup. Only one in the own mesh is news of this node's admission.
-void Admission::on_refused(const base::EndpointId& peer, std::string_view text) {
+void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& refusal) {
+    const auto detail = wire::decode_admission_message(refusal.detail);
+    const auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
+    if (answer != nullptr && answer->verdict == wire::Verdict::granted) return;
     const auto& seeds = config_.seeds;
     const bool of_mesh = state_.is_introducing(peer) || directory_.find(peer) != nullptr ||
                          std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });
     if (of_mesh && refusals_told_.take(kDenialsTold, kernel_.now()))
-        report_(AdmissionNews{AdmissionEvent::refused, peer, std::string(text)});
+        report_(AdmissionNews{
+            AdmissionEvent::refused, peer,
+            answer != nullptr && !answer->text.empty() ? refusal.text + "; " + answer->text : refusal.text});
 }
 
 // Where an open mesh becomes a closed one: nobody was asked so far.
@@ -321,8 +369,19 @@ void Admission::put_out_unadmitted() {
 }
 
 node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller) {
-    node::Judgement judgement = state_.greet(peer, hello, caller, kernel_.now());
-    if (judgement.standing != node::PeerRole::outsider) state_.learn_mesh(peer, hello.mesh);
+    const bool may_ask =
+        caller == node::Caller::them && hello.mesh == config_.mesh && state_.closed() && second_chance_;
+    const bool applies = may_ask && !hello.ticket.empty() && hello.ticket.front() == wire::kApplicationKind;
+    node::Judgement judgement =
+        applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows a token that is not good here",
+                                  std::string(admission::kDenialText)}
+                : state_.greet(peer, hello, caller, kernel_.now());
+    if (judgement.standing != node::PeerRole::outsider) {
+        state_.learn_mesh(peer, hello.mesh);
+    } else if (const auto answer = may_ask ? second_chance_(peer, hello.ticket) : std::nullopt) {
+        judgement.detail = wire::encode_admission_message(*answer);
+        if (answer->verdict == wire::Verdict::granted) judgement.why.clear();
+    }
     return judgement;
 }
 
@@ -378,6 +437,7 @@ void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
                   {"strangers", own.strangers},
                   {"introductions", own.introductions},
                   {"introductions_failed", own.introductions_failed},
+                  {"records", state_.gatekeeper().records().size()},
                   {"held_dropped", own.held_dropped}});
 }
 

@@ -14,6 +14,7 @@
 #include "services/admission/mesh_admission.hpp"
 #include "services/common/credentials.hpp"
 #include "wire/admission.hpp"
+#include "wire/admission_messages.hpp"
 
 namespace grapevine::services {
 
@@ -54,6 +55,19 @@ public:
     [[nodiscard]] base::Status admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                                base::TimePoint now);
 
+    // For the other services of this folder.
+    [[nodiscard]] MeshAdmission& state() { return present(); }
+    [[nodiscard]] const MeshAdmission& state() const { return state_; }
+    // As Gatekeeper::take_record(). With `learned` it is from before a restart, and no news.
+    base::Result<bool> take_record(base::ByteView envelope, std::optional<base::WallTime> learned = {});
+    // `listener` is called for each record that is news, in a later step.
+    void on_record(std::function<void(const wire::SignedRecord&)> listener) {
+        record_listeners_.push_back(std::move(listener));
+    }
+    // Gets what a node of this mesh shows in a hello that is refused. An answer goes with the refusal.
+    using SecondChance = std::function<std::optional<wire::TicketAnswer>(const base::EndpointId&, base::ByteView)>;
+    void set_second_chance(SecondChance second_chance) { second_chance_ = std::move(second_chance); }
+
     // Credentials.
     [[nodiscard]] std::optional<base::EndpointId> authority() const override {
         return state_.gatekeeper().policy().authority;
@@ -83,6 +97,10 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const override {
         return state_.authority_of_visit(mesh);
     }
+    [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const override {
+        return state_.gatekeeper().peering(mesh);
+    }
+    [[nodiscard]] std::vector<fabric::Pin> pins() const override;
     void learn_mesh(const base::EndpointId& peer, std::string_view mesh) override { state_.learn_mesh(peer, mesh); }
 
 private:
@@ -99,7 +117,7 @@ private:
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
     void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
-    void on_refused(const base::EndpointId& peer, std::string_view text) override;
+    void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                   node::Work& work) override;
@@ -130,7 +148,11 @@ private:
     void carry_out(admission::Effects& effects);
     base::Status set_policy(admission::Policy policy);
     void put_out(const admission::Holder& holder, std::string_view why);
+    void put_out_expired(const admission::Holder& holder);
     void put_out_unadmitted();
+    void on_record_taken(base::ByteView envelope);
+    // Of these, those that are neighbours get the message whole: they would have no time to ask for it.
+    void tell_revoked(const admission::Effects& effects, const base::Bytes& message);
     void cut_off(const base::EndpointId& peer);
 
     node::Kernel& kernel_;
@@ -142,6 +164,8 @@ private:
     MeshAdmission state_;
     node::Outputs<admission::Effects> wanted_;
     std::vector<std::function<void()>> listeners_;
+    std::vector<std::function<void(const wire::SignedRecord&)>> record_listeners_;
+    SecondChance second_chance_;
     std::map<base::EndpointId, Denial> denials_;  // The last ones; at most kDenialsKept.
     base::TokenBucket denials_told_, refusals_told_;
     std::uint64_t lists_received_ = 0;

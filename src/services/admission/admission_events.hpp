@@ -43,11 +43,17 @@ enum class AdmissionEvent : std::uint8_t {
     ticket_ends,  // The own ticket expires soon.
     own_expired,  // The own ticket has expired, or
     own_revoked,  // was revoked: others refuse this node from now on.
+    decided,      // For the audit log: a token was made, used or withdrawn, or a record has come.
+    no_issuer,    // None is in the directory; the text says how long that will do.
+    issuer_back,
+    certificate_ends,  // This issuer's. An empty text: not any more.
+    not_kept,          // Something could not be written down. An empty text: now it is.
 };
 struct AdmissionNews {
     AdmissionEvent event = AdmissionEvent::denied;
     base::EndpointId peer;
     std::string text;
+    std::string action{};  // Of `decided`: "invite". The peer is then who decided.
 };
 
 using AdmissionReport = std::variant<RevocationsLearned, TicketReplaced, AuthoritiesChanged, AdmissionNews>;

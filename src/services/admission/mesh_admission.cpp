@@ -4,7 +4,10 @@
 #include <utility>
 #include <variant>
 
+#include "admission/calendar.hpp"
 #include "admission/examination.hpp"
+#include "admission/roster.hpp"
+#include "wire/join_token.hpp"
 
 namespace grapevine::services {
 
@@ -35,6 +38,7 @@ base::Status check_admission(const base::EndpointId& self, const node::MeshConfi
 MeshAdmission::MeshAdmission(const base::EndpointId& self, const node::MeshConfig& config)
     : mesh_(config.mesh),
       open_(config.admission.open),
+      application_(config.admission.application),
       wall_(config.admission.wall),
       started_wall_{config.started_unix_ms},
       gatekeeper_(make_gatekeeper(self, config)),
@@ -112,21 +116,44 @@ base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const st
                                           base::TimePoint now) {
     if (is_guest(peer) || peer == gatekeeper_.self()) return {};
     for (const base::Bytes& bytes : tickets) {
+        if (!bytes.empty() && bytes.front() == wire::kApplicationKind) return examine_applicant(peer, bytes, now);
         const auto ticket = wire::read_ticket(bytes);
-        if (!ticket || ticket->value.mesh != mesh_ || !gatekeeper_.trusts(ticket->authority)) continue;
+        if (!ticket) continue;
+        const std::string& mesh = ticket->value.mesh;
+        const wire::Peering* peering = gatekeeper_.peering(mesh);
+        if (peering != nullptr ? peering->authority != ticket->authority
+                               : mesh != mesh_ || !gatekeeper_.trusts(ticket->authority))
+            continue;
         const wire::SignedRevocations* list = gatekeeper_.revocations(ticket->authority);
-        const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes};
-        const auto holds = admission::examine({mesh_, ticket->authority, list != nullptr ? &list->value : nullptr},
-                                              applicant, wall(now), others_);
+        const admission::Rules rules{mesh, ticket->authority, list != nullptr ? &list->value : nullptr,
+                                     &gatekeeper_.records()};
+        const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes, mesh};
+        const auto holds = admission::has_expired(admission::lapses_unix_s(ticket->value), wall(now))
+                               ? admission::examine(rules, applicant, wall(now), others_)
+                               : admission::examine_but_expiry(rules, applicant, others_);
         if (holds) return {};
         return base::fail(base::ErrorCode::denied, gatekeeper_.words_for(applicant, holds.error()));
     }
     return base::fail(base::ErrorCode::denied, std::string(admission::kDenialText));
 }
 
+base::Status MeshAdmission::examine_applicant(const base::EndpointId& peer, base::ByteView envelope,
+                                              base::TimePoint now) {
+    const auto application = wire::read_application(envelope);
+    const base::EndpointId issuer = application ? application->invitation.issuer : base::EndpointId{};
+    const auto ticket = wire::read_ticket(issuer == gatekeeper_.self() ? own_ticket() : ticket_of(issuer));
+    const bool holds = application && application->node == peer && ticket && ticket->value.is_issuers_own() &&
+                       ticket->value.mesh == mesh_ &&
+                       !admission::has_expired(application->invitation.value.expires_unix_s, wall(now)) &&
+                       wire::signature_holds(*application, envelope, &others_);
+    return holds ? base::Status{} : base::fail(base::ErrorCode::denied, std::string(admission::kDenialText));
+}
+
 base::Bytes MeshAdmission::ticket_for(const base::EndpointId& peer, Entry entry) const {
+    if (!application().empty()) return application_;
     if (entry == Entry::present) return own_ticket();
     const std::string* mesh = mesh_of(peer);
+    if (mesh != nullptr && gatekeeper_.peering(*mesh) != nullptr) return own_ticket();
     if (const auto visit = mesh != nullptr ? visits_.find(*mesh) : visits_.end(); visit != visits_.end())
         return visit->second;
     return !closed() && visits_.size() == 1 ? visits_.begin()->second : own_ticket();
@@ -138,9 +165,11 @@ node::Judgement MeshAdmission::greet(const base::EndpointId& peer, const wire::H
     if (!closed()) return {same_mesh ? node::PeerRole::member : node::PeerRole::visitor, {}};
     if (!same_mesh && caller == node::Caller::us) return {node::PeerRole::host, {}};
     const auto use = same_mesh ? admission::Use::member : admission::Use::visitor;
-    auto verdict = gatekeeper_.judge({peer, use, hello.type, hello.ticket}, now, wall(now));
+    const admission::Applicant applicant{peer, use, hello.type, hello.ticket,
+                                         same_mesh ? std::string_view() : hello.mesh};
+    auto verdict = gatekeeper_.judge(applicant, now, wall(now));
     if (auto* denial = std::get_if<admission::Denial>(&verdict)) {
-        std::string words = gatekeeper_.words_for({peer, use, hello.type, hello.ticket}, *denial);
+        std::string words = gatekeeper_.words_for(applicant, *denial);
         return {node::PeerRole::outsider, std::move(denial->message), std::move(words)};
     }
     return {same_mesh ? node::PeerRole::member : node::PeerRole::visitor, {}};
@@ -180,7 +209,7 @@ std::optional<base::EndpointId> MeshAdmission::authority_of_visit(std::string_vi
 fabric::Admission MeshAdmission::judge_foreign(std::string_view mesh, const base::EndpointId& authority,
                                                const admission::Applicant& applicant) {
     const wire::SignedRevocations* list = mesh == mesh_ ? gatekeeper_.revocations(authority) : nullptr;
-    const admission::Rules rules{mesh, authority, list != nullptr ? &list->value : nullptr};
+    const admission::Rules rules{mesh, authority, list != nullptr ? &list->value : nullptr, &gatekeeper_.records()};
     const auto ticket = admission::examine(rules, applicant, wall(now_), others_);
     if (!ticket) ++counters_.foreign_denied[static_cast<std::size_t>(ticket.error().cause)];
     return ticket ? fabric::Admission::admitted : fabric::Admission::refused;

@@ -21,13 +21,15 @@
 //     of a closed mesh shows its own mesh's ticket. A node of an open mesh that holds a ticket for just one other mesh
 //     shows it to all outsiders; tickets are not secret.
 //  9. The authorities of other closed meshes come from the backbone, and their gateways and members are checked against
-//     them. Their revocations are not known here. So an expelled node can be found until its digest is stale, although
-//     its mesh no longer returns it in lookups.
+//     them. Their revocations are not known here, except the records of a peered mesh. So an expelled node can be
+//     found until its digest is stale, although its mesh no longer returns it in lookups.
 // 10. A mesh changes its authority in three steps, with no time limit. Every node trusts the new authority too; then
 //     every node gets a new ticket; then every node distrusts the old authority. Nobody is expelled in between.
 // 11. The application's topics are for admitted peers only. Its protocols are for members, and for visitors that have a
 //     session. A served relay is for clients that show a ticket. Strangers can use only what AdmissionConfig::open
 //     names, and a gateway's backbone.
+// 12. A relay also takes those who need it to reach an issuer: a node whose ticket can still be renewed, and one that
+//     applies to a member that is an issuer, until its token expires.
 
 #include <array>
 #include <cstddef>
@@ -150,18 +152,24 @@ public:
     [[nodiscard]] admission::Policy policy(std::optional<base::EndpointId> authority, base::Bytes ticket) const;
     [[nodiscard]] AdmissionView view() const;
     [[nodiscard]] const admission::Gatekeeper& gatekeeper() const { return gatekeeper_; }
+    [[nodiscard]] admission::Gatekeeper& gatekeeper() { return gatekeeper_; }
+    // What this node shows while it has no ticket. Empty: it has one, or no token.
+    [[nodiscard]] base::ByteView application() const { return own_ticket().empty() ? application_ : base::ByteView(); }
     [[nodiscard]] const AdmissionCounters& counters() const { return counters_; }
     [[nodiscard]] base::WallTime wall(base::TimePoint now) const;
 
 private:
     [[nodiscard]] fabric::Admission judge_foreign(std::string_view mesh, const base::EndpointId& authority,
                                                   const admission::Applicant& applicant);
+    [[nodiscard]] base::Status examine_applicant(const base::EndpointId& peer, base::ByteView envelope,
+                                                 base::TimePoint now);
     [[nodiscard]] bool stands(const base::EndpointId& peer, admission::Use use, Entry entry) const;
     [[nodiscard]] static admission::Gatekeeper make_gatekeeper(const base::EndpointId& self,
                                                                const node::MeshConfig& config);
 
     std::string mesh_;
     std::vector<std::string> open_;
+    base::Bytes application_;
     node::WallClock wall_;
     base::WallTime started_wall_;
     std::optional<base::TimePoint> started_;

@@ -13,6 +13,7 @@
 #include "base/ids.hpp"
 #include "fabric/fabric_types.hpp"
 #include "wire/digest.hpp"
+#include "wire/mesh_record.hpp"
 
 namespace grapevine::services {
 
@@ -21,7 +22,7 @@ public:
     // Absent: the mesh is open, and everybody counts as a member.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority() const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
-    // `listener` is called after either has changed.
+    // `listener` is called after either has changed, or a peering.
     virtual void on_change(std::function<void()> listener) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
@@ -37,6 +38,9 @@ public:
                                                            const base::EndpointId& authority) = 0;
     // Who has signed this node's ticket for that mesh, if it has one.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const = 0;
+    // What this mesh has decided about another one. Null: nothing. Valid until the end of the present step.
+    [[nodiscard]] virtual const wire::Peering* peering(std::string_view mesh) const = 0;
+    [[nodiscard]] virtual std::vector<fabric::Pin> pins() const = 0;
     // This node's tickets for other meshes.
     [[nodiscard]] virtual std::vector<base::ByteView> visit_tickets() const = 0;
     // Decides which ticket the peer is shown.

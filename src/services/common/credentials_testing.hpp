@@ -27,6 +27,8 @@ public:
         return fabric::Admission::admitted;
     }
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view) const override { return {}; }
+    [[nodiscard]] const wire::Peering* peering(std::string_view) const override { return nullptr; }
+    [[nodiscard]] std::vector<fabric::Pin> pins() const override { return {}; }
     void learn_mesh(const base::EndpointId&, std::string_view) override {}
 
 private:

@@ -47,13 +47,18 @@ Lookup::Lookup(const node::Context& context, node::Overlay& overlay, Credentials
       backbone_wants_(work_, [this](auto& effects) { carry_out(effects); }),
       resolver_wants_(work_, [this](auto& effects) { carry_out(effects); }) {
     overlay.reserve_topic({fabric_.topic(), "backbone", kBackboneDispatchMax}, *this);
-    credentials.on_change([this] { refresh(); });
+    credentials.on_change([this] {
+        if (fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_))
+            fabric_.resolver().forget_all();
+        refresh();
+    });
 }
 
 void Lookup::on_start() {
     for (const paths::KnownPeer& gateway : config_.known.gateways)
         kernel_.learn_address(gateway.addr, paths::AddressSource::remembered);
     fabric_.restore(config_.known.gateways, kernel_.now());
+    fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_);
     refresh();  // A gateway is on the backbone also while it is alone in its mesh.
 }
 
@@ -117,6 +122,12 @@ void Lookup::carry_out(fabric::Effects& effects) {
                    effect);
     for (const auto& listener : listeners_)
         listener(effects);
+}
+
+directory::ValidationResult Lookup::validate_gossip(base::ByteView content) {
+    using enum directory::ValidationResult;
+    const fabric::Validity validity = fabric_.backbone().validate(content);
+    return validity == fabric::Validity::verified ? good : validity == fabric::Validity::false_ ? junk : doubtful;
 }
 
 void Lookup::on_gossip(const broadcast::Deliver& message) {
@@ -230,7 +241,7 @@ void Lookup::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exc
     fabric_.resolver().on_failed(asked.mapped(), now, resolver_wants_);
 }
 
-void Lookup::on_refused(const base::EndpointId& peer, std::string_view) {
+void Lookup::on_refused(const base::EndpointId& peer, const wire::Refused&) {
     if (directory_.find(peer) == nullptr) fabric_.resolver().on_refused(peer);
 }
 
@@ -251,7 +262,8 @@ std::vector<node::KnownRelay> Lookup::relays_of_others() const {
     std::set<base::EndpointId> barred;
     for (const auto& [name, mesh] : fabric_.backbone().table().meshes()) {
         if (name == config_.mesh) continue;
-        const bool is_barred = mesh.authority && !credentials_.authority_of_visit(name);
+        const bool is_barred =
+            mesh.authority && !credentials_.authority_of_visit(name) && credentials_.peering(name) == nullptr;
         for (const auto& [id, speaker] : mesh.speakers)
             for (const wire::EndpointAddr& gateway : speaker.summary.gateways) {
                 census.add(gateway.id, gateway.addrs, node::RelayCensus::Role::gateway);

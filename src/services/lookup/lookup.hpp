@@ -59,7 +59,8 @@ private:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return fabric_.next_deadline(); }
     void on_leave() override { fabric_.resolver().end_all(kernel_.now(), resolver_wants_); }
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
-    void on_refused(const base::EndpointId& peer, std::string_view text) override;
+    void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
+    [[nodiscard]] directory::ValidationResult validate_gossip(base::ByteView content) override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                   node::Work& work) override;

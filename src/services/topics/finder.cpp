@@ -75,8 +75,11 @@ void Finder::on_gateway(const base::EndpointId& id, std::uint32_t elsewhere) {
 }
 
 bool Finder::is_wanted(const wire::HoldingMesh& mesh) const {
-    const bool may_read =
-        mesh.is_closed ? credentials_.authority_of_visit(mesh.mesh).has_value() : !credentials_.authority();
+    const wire::Peering* peering = credentials_.peering(mesh.mesh);
+    const bool may_read = peering != nullptr ? std::ranges::count(peering->visitors.topics, wire::TopicRight::publish,
+                                                                  &wire::TopicGrant::right) > 0
+                          : mesh.is_closed   ? credentials_.authority_of_visit(mesh.mesh).has_value()
+                                             : !credentials_.authority();
     return may_read && mesh.holdings.tenants.may_match(wanted_);
 }
 

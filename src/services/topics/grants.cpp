@@ -7,9 +7,7 @@ namespace grapevine::services::topics {
 namespace {
 
 bool has_right(const wire::SignedTicket* ticket, wire::TopicRight right, std::string_view pattern) {
-    return ticket != nullptr && std::ranges::any_of(ticket->value.topics, [&](const wire::TopicGrant& grant) {
-               return grant.right == right && wire::covers(grant.pattern, pattern);
-           });
+    return ticket != nullptr && wire::grants(ticket->value.topics, right, pattern);
 }
 
 }  // namespace
@@ -26,12 +24,19 @@ const wire::SignedTicket* Grants::open(base::ByteView ticket) {
 
 base::Status Grants::may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern) {
     if (!credentials_.authority()) return {};
-    if (has_right(open(peer == self_ ? credentials_.own_ticket() : credentials_.ticket_of(peer)), right, pattern))
-        return {};
+    const wire::SignedTicket* ticket = open(peer == self_ ? credentials_.own_ticket() : credentials_.ticket_of(peer));
+    const wire::Peering* peering = ticket != nullptr ? credentials_.peering(ticket->value.mesh) : nullptr;
     const std::string verb(wire::name(right));
-    return base::fail(base::ErrorCode::denied, "node " + peer.short_hex() + " has no admission ticket with a --" +
-                                                   verb + " that covers '" + std::string(pattern) +
-                                                   "' (grapevine mesh admit)");
+    if (peering != nullptr && !wire::grants(peering->visitors.topics, right, pattern))
+        return base::fail(base::ErrorCode::denied, "mesh " + peering->mesh + " has no --" + verb +
+                                                       " here that covers '" + std::string(pattern) +
+                                                       "' (grapevine peer)");
+    if (has_right(ticket, right, pattern)) return {};
+    return base::fail(
+        base::ErrorCode::denied,
+        "node " + peer.short_hex() + " has no admission ticket with a --" + verb + " that covers '" +
+            std::string(pattern) +
+            (ticket != nullptr && ticket->value.issuance ? "' (grapevine invite)" : "' (grapevine mesh admit)"));
 }
 
 base::Status Grants::may_anywhere(wire::TopicRight right, std::string_view pattern) {
@@ -54,10 +59,14 @@ bool Grants::grants(base::ByteView ticket, const wire::Batch& batch) {
     if (opened == nullptr || opened->value.node != batch.log.publisher) return false;
     if (opened->value.expires_unix_s <= batch.unix_ms / 1000) return false;
     const base::EndpointId authority = opened->authority;
-    const auto is_granted = [&](const wire::BatchSection& section) {
-        return section.body.empty() || has_right(opened, wire::TopicRight::publish, section.topic);
+    const auto is_granted_by = [&](const std::vector<wire::TopicGrant>& topics) {
+        return std::ranges::all_of(batch.sections, [&](const wire::BatchSection& section) {
+            return section.body.empty() || wire::grants(topics, wire::TopicRight::publish, section.topic);
+        });
     };
-    if (!std::ranges::all_of(batch.sections, is_granted)) return false;
+    if (!is_granted_by(opened->value.topics)) return false;
+    if (const wire::Peering* peering = credentials_.peering(opened->value.mesh))
+        return peering->authority == authority && is_granted_by(peering->visitors.topics);
     return credentials_.trusts(authority) || std::ranges::any_of(credentials_.visit_tickets(), [&](base::ByteView own) {
                const wire::SignedTicket* visit = open(own);
                return visit != nullptr && visit->authority == authority;

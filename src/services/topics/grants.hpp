@@ -1,7 +1,8 @@
 #pragma once
 
 // Who may do what with which topics. In an open mesh everybody may do everything. In a closed one the admission tickets
-// say it (wire::TopicGrant), and what they do not grant is denied.
+// say it (wire::TopicGrant), and what they do not grant is denied. A member of a peered mesh needs a grant of its own
+// ticket, and one of the peering.
 
 #include <map>
 #include <string_view>

@@ -21,6 +21,7 @@
 #include "command/shared/programs.hpp"
 #include "console/console.hpp"
 #include "console/supervisor_socket.hpp"
+#include "grapevine/joining.hpp"
 #include "io/files/admission_files.hpp"
 #include "io/files/files.hpp"
 #include "io/log/output.hpp"
@@ -30,6 +31,7 @@
 #include "tools/program.hpp"
 #include "tools/telemetry/collector_options.hpp"
 #include "wire/admission.hpp"
+#include "wire/join_token.hpp"
 
 #include <grapevine/loop.hpp>
 #include <grapevine/node.hpp>
@@ -63,6 +65,14 @@ httpd::StaticFiles pages_of(const cli::Parsed& parsed) {
 }
 
 base::Status read_admission(const cli::Parsed& parsed, NodeOptions& node) {
+    if (parsed.has("--join")) {
+        const auto text = read_token(parsed.text("--join"));
+        if (!text) return tl::unexpected(text.error());
+        const auto token = wire::parse_token(*text);
+        if (!token) return base::invalid(token.error().message);
+        node.token = *text;
+        node.mesh = token->invitation.value.mesh;
+    }
     if (parsed.has("--authority")) {
         const auto authority = parse_authority_id("--authority", parsed.text("--authority"));
         if (!authority) return tl::unexpected(authority.error());
@@ -77,14 +87,14 @@ base::Status read_admission(const cli::Parsed& parsed, NodeOptions& node) {
 }
 
 base::Result<std::optional<NodeOptions>> node_of(const cli::Parsed& parsed, const std::filesystem::path& store) {
-    if (!parsed.has("--mesh")) {
+    if (!parsed.has("--mesh") && !parsed.has("--join")) {
         for (const char* flag : {"--seed", "--bind", "--authority", "--ticket"})
             if (parsed.has(flag)) return base::invalid(std::string(flag) + ": needs --mesh");
         return std::nullopt;
     }
     NodeOptions node;
     if (const auto read = read_admission(parsed, node); !read) return tl::unexpected(read.error());
-    node.mesh = parsed.text("--mesh");
+    if (parsed.has("--mesh")) node.mesh = parsed.text("--mesh");
     node.type = "console";
     node.fabric = parsed.text("--fabric", "default");
     node.seeds = parsed.list("--seed");
@@ -246,6 +256,7 @@ int run_console(const cli::Parsed& parsed) {
 Command console_command() {
     const std::vector<cli::Flag> own = {
         {"--mesh", cli::Arity::one, "MESH", "be a node of this mesh, of type console (default: no node)"},
+        {"--join", cli::Arity::one, "TOKEN|FILE", "be a node of a closed mesh; from grapevine invite --type console"},
         {"--seed", cli::Arity::many, "TICKET",
          "by whom it enters its mesh (default: its nodes on this machine, once there is one)"},
         {"--bind", cli::Arity::many, "IP:PORT", "where its node listens (default: 0.0.0.0:0 and [::]:0)"},

@@ -203,7 +203,7 @@ ConsoleNode::~ConsoleNode() {
 }
 
 base::Status ConsoleNode::begin() {
-    if (!options_.seeds.empty()) return join(options_.seeds);
+    if (!options_.seeds.empty() || !options_.token.empty()) return join(options_.seeds);
     if (!joining_)
         tell(console::SourceState::down, "waits for a node of " + options_.mesh + " on this machine, or for --seed");
     return {};

@@ -9,6 +9,7 @@ export const PAGES = [
   'paths',
   'cache',
   'topics',
+  'members',
   'timeline',
   'traces',
   'boot',

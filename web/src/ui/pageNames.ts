@@ -17,6 +17,7 @@ export const GROUPS: { name: string; pages: PageName[] }[] = [
       { page: 'paths', name: 'Paths', key: 'p' },
       { page: 'cache', name: 'Cache', key: 'd' },
       { page: 'topics', name: 'Topics', key: 'v' },
+      { page: 'members', name: 'Members', key: 'w' },
       { page: 'alerts', name: 'Alerts', key: 'a' },
     ],
   },

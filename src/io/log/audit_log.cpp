@@ -1,4 +1,4 @@
-#include "console/audit_log.hpp"
+#include "io/log/audit_log.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@
 #include "base/utf8.hpp"
 #include "io/files/fd.hpp"
 
-namespace grapevine::console {
+namespace grapevine::io {
 
 void AuditLog::add(base::WallTime at, const std::string& from, const std::string& what, boost::json::object detail,
                    const std::string& outcome) {
@@ -23,9 +23,9 @@ void AuditLog::add(base::WallTime at, const std::string& from, const std::string
     std::error_code error;
     if (const auto size = std::filesystem::file_size(path_, error); !error && size + line.size() > kBytesMax)
         std::filesystem::rename(path_, path_.string() + ".1", error);
-    const io::Fd file(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600));
+    const Fd file(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600));
     const ssize_t written = file.valid() ? ::write(file.get(), line.data(), line.size()) : -1;
     if (written != static_cast<ssize_t>(line.size())) ++lost_;
 }
 
-}  // namespace grapevine::console
+}  // namespace grapevine::io

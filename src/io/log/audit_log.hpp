@@ -1,8 +1,8 @@
 #pragma once
 
-// Records who changed what through this console. audit.log has one JSON object per line and mode 0600, and never
-// contains the token. At kBytesMax it is rotated to audit.log.1. If a line cannot be written, that is counted, and the
-// change proceeds.
+// Records who changed what, through a console or in a closed mesh. audit.log has one JSON object per line and mode
+// 0600, and never contains a token. At kBytesMax it is rotated to audit.log.1. If a line cannot be written, that is
+// counted, and the change proceeds.
 
 #include <cstdint>
 #include <filesystem>
@@ -13,7 +13,7 @@
 
 #include "base/time.hpp"
 
-namespace grapevine::console {
+namespace grapevine::io {
 
 class AuditLog {
 public:
@@ -31,4 +31,4 @@ private:
     std::uint64_t lost_ = 0;
 };
 
-}  // namespace grapevine::console
+}  // namespace grapevine::io

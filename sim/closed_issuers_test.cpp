@@ -1,0 +1,199 @@
+// Renewal, removal and stolen issuers, on whole nodes.
+
+#include "sim/closed_testing.hpp"
+#include "sim/closed_year.hpp"
+
+namespace grapevine::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+class Issuers : public ClosedMeshTest {
+protected:
+    void revoke(std::size_t issuer, std::size_t through, const std::vector<std::size_t>& kept) {
+        std::vector<base::EndpointId> ids;
+        for (const std::size_t node : kept)
+            ids.push_back(id(node));
+        const auto signed_records = admission::revoke_issuer(w.authority_of(hub), "home", id(issuer), ids, {});
+        for (const wire::SignedRecord& record : *signed_records)
+            ASSERT_TRUE(w.on(through, [&](auto& all, auto now) { return all.records.publish(record.envelope, now); }));
+    }
+    // Lets so much time pass that all tickets are due, and none has expired.
+    void renew_all() {
+        w.skip(13h);
+        w.run_for(kSoon);
+    }
+    std::vector<stack::AdmissionNews> news_of(std::size_t node, base::Duration time) {
+        std::vector<stack::AdmissionNews> all;
+        w.listener = [&](std::size_t who, const stack::Event& event) {
+            if (const auto* news = std::get_if<stack::AdmissionNews>(&event); news != nullptr && who == node)
+                all.push_back(*news);
+        };
+        w.run_for(time);
+        w.listener = {};
+        return all;
+    }
+};
+
+TEST_F(Issuers, TicketsAreRenewedAtDifferentTimesAndNoLinkNotices) {
+    std::vector<std::size_t> nodes(8);
+    std::ranges::generate(nodes, [&] { return member(hub); });
+    w.run_for(30s);
+    std::set<int> hours;
+    int hour = 0, renewals = 0, disturbances = 0;
+    w.listener = [&](std::size_t, const stack::Event& event) {
+        if (std::holds_alternative<stack::TicketReplaced>(event)) renewals += (hours.insert(hour), 1);
+        const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
+        if (std::holds_alternative<stack::MeshNeighborChanged>(event) ||
+            std::holds_alternative<stack::AdmissionNews>(event) ||
+            (changed != nullptr && changed->change != stack::EntryChange::updated))
+            ++disturbances;
+    };
+    for (hour = 1; hour <= 13; ++hour, w.run_for(2s))
+        w.skip(1h);
+    w.listener = {};
+    EXPECT_EQ(renewals, 9);
+    EXPECT_EQ(disturbances, 0);
+    EXPECT_GE(*hours.begin(), 8);
+    EXPECT_GE(hours.size(), 3U);
+}
+
+TEST_F(Issuers, WithoutAnyTheMeshRunsOnAndSaysForHowLong) {
+    const std::size_t one = member(hub), other = member(hub);
+    EXPECT_TRUE(news_of(one, 60s).empty());
+    w.crash(hub);
+    const auto news = news_of(one, 60s);
+    ASSERT_EQ(news.size(), 1U);
+    EXPECT_EQ(news[0].event, stack::AdmissionEvent::no_issuer);
+    EXPECT_TRUE(news[0].text.starts_with("2026-01-02T00:00")) << news[0].text;
+    w.skip(23h);
+    w.run_for(90s);
+    EXPECT_TRUE(w.knows(one, other));
+    w.skip(48h);
+    w.run_for(90s);
+    EXPECT_FALSE(w.knows(one, other));
+    w.world().start(hub);
+    EXPECT_TRUE(meet(one, other, 60s)) << "all are back when an issuer is";
+}
+
+TEST_F(Issuers, ASleeperFindsAnIssuerThatItHasNeverHeardOf) {
+    const std::size_t stays = member(hub), sleeper = member(hub);
+    w.run_for(kSoon);
+    w.crash(sleeper);
+    const std::size_t successor = second_issuer();
+    w.crash(hub);
+    for (int turn = 0; turn < 6; ++turn)
+        renew_all();
+    w.world().start(sleeper);
+    EXPECT_TRUE(meet(sleeper, stays, 60s));
+    EXPECT_EQ(*ticket(sleeper).issuer(), id(successor));
+}
+
+TEST_F(Issuers, AfterTheGraceASleeperStaysOut) {
+    const std::size_t sleeper = member(hub);
+    w.crash(sleeper);
+    w.skip(8 * 24h + 1min);
+    w.world().start(sleeper);
+    EXPECT_EQ(verdict(sleeper), wire::Verdict::lapsed);
+    EXPECT_FALSE(w.knows(hub, sleeper));
+}
+
+TEST_F(Issuers, ARemovalReachesAllWithinASecondAndThoseThatWereOffWhenTheyAreBack) {
+    std::vector<std::size_t> nodes(12);
+    std::ranges::generate(nodes, [&] { return member(hub); });
+    const std::size_t stolen = member(hub), off = member(hub);
+    w.run_for(30s);
+    w.crash(off);
+    ASSERT_TRUE(remove(hub, stolen));
+    w.run_for(1s);
+    for (const std::size_t node : nodes)
+        EXPECT_FALSE(w.knows(node, stolen)) << node;
+    w.crash(hub);
+    w.world().start(off);
+    ASSERT_TRUE(meet(off, nodes[0], 60s));
+    w.run_for(kSoon);
+    EXPECT_EQ(records(off).size(), 1U);
+    EXPECT_FALSE(w.knows(off, stolen));
+}
+
+TEST_F(Issuers, OneThatRenewsARemovedNodeBehindAPartitionProlongsTheRemoval) {
+    const std::size_t other = second_issuer(), stolen = member(hub);
+    w.run_for(kSoon);
+    w.world().network().partition({{hub}, {other, stolen}});
+    ASSERT_TRUE(remove(hub, stolen));
+    for (int turn = 0; turn < 16; ++turn) {
+        renew_all();
+        w.run_for(kSoon);
+    }
+    ASSERT_TRUE(w.knows(other, stolen));
+    w.world().network().heal();
+    ASSERT_TRUE(meet(hub, other, 90s));
+    ASSERT_TRUE(w.run_until([&] { return !w.knows(other, stolen); }, kSoon));
+    for (int turn = 0; turn < 24; ++turn) {
+        renew_all();
+        w.machine(stolen).files.clear();
+        restart(stolen);
+        w.run_for(70s);
+        ASSERT_FALSE(w.knows(hub, stolen) || w.knows(other, stolen)) << turn;
+    }
+    EXPECT_EQ(records(hub).size(), 0U);
+}
+
+TEST_F(Issuers, ThousandsOfRemovalsReachANewcomerAndAreForgottenInTime) {
+    for (std::uint8_t high = 0; high < 8; ++high, w.run_for(1ms))
+        for (std::uint8_t low = 0; low < 250; ++low)
+            ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.issuing.remove({{high, low, 1}}, now); }));
+    const std::size_t node = member(hub);
+    EXPECT_TRUE(w.run_until([&] { return records(node).size() == 2000; }, kSoon));
+    for (int turn = 0; turn < 19; ++turn)
+        renew_all();
+    w.run_for(61s);
+    EXPECT_EQ(records(hub).size() + records(node).size(), 0U);
+}
+
+TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
+    const std::size_t stolen = second_issuer(), early = member(stolen), unrelated = member(hub);
+    const std::size_t laundered = member(stolen), late = member(stolen);
+    w.crash(late);
+    w.crash(stolen);
+    w.run_for(10s);
+    renew_all();
+    ASSERT_EQ(*ticket(laundered).issuer(), id(hub));
+    w.world().start(stolen);
+    w.world().start(late);
+    ASSERT_TRUE(meet(late, hub, 60s));
+    revoke(stolen, hub, {early});
+    w.run_for(1s);
+    for (int turn = 0; turn < 4; ++turn, renew_all()) {
+        EXPECT_FALSE(w.knows(hub, stolen) || w.knows(hub, laundered) || w.knows(hub, late)) << turn;
+        EXPECT_TRUE(meet(hub, early, 40s) && meet(hub, unrelated, 40s)) << turn;
+    }
+}
+
+TEST_F(Issuers, WhomAThiefHasRemovedIsBackOnceTheIssuerIsRevoked) {
+    const std::size_t stolen = second_issuer(), one = member(hub), other = member(hub);
+    w.run_for(kSoon);
+    EXPECT_FALSE(remove(stolen, hub)) << "an issuer cannot remove another";
+    ASSERT_TRUE(remove(stolen, one) && remove(stolen, other));
+    w.run_for(60s);
+    ASSERT_FALSE(w.knows(hub, one) || w.knows(other, one));
+    revoke(stolen, hub, {});
+    EXPECT_TRUE(meet(one, other, 120s));
+    EXPECT_FALSE(w.services(one).admission.state().gatekeeper().has_lost_own());
+}
+
+TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {
+    const ClosedYearReport report = run_closed_year({1, 16, 30});
+    EXPECT_EQ(report.findings, std::vector<std::string>());
+    EXPECT_GT(report.returns_after_expiry, 0U);
+    EXPECT_GT(report.removals, report.records_most);
+}
+
+TEST(ClosedYear, WithoutAGraceItFindsASleeperThatIsShutOut) {
+    const ClosedYearReport report = run_closed_year({1, 8, 30, false});
+    ASSERT_FALSE(report.findings.empty());
+    EXPECT_NE(report.findings.front().find("is shut out"), std::string::npos) << report.findings.front();
+}
+
+}  // namespace
+}  // namespace grapevine::sim

@@ -1,0 +1,38 @@
+#pragma once
+
+// The life of a closed mesh with tickets of a day, on whole nodes. Ten virtual seconds are an hour by the wall clocks.
+//
+// Two issuers are away for up to six hours, also together. Members sleep for up to six days, or are off; they restart,
+// join and are removed. Clocks are wrong by up to two hours. A removed node goes on trying for longer than its removal
+// is kept, and forgets at each restart that it was removed.
+//
+// A node is *settled* if it has been running for three hours during which an issuer was there. Each hour it is checked:
+//  1. The ticket of each settled member is valid by every clock.
+//  2. No settled member was expelled by another.
+//  3. Settled members have each other in their directories, or miss each other for less than half a day.
+//  4. No settled member has a node in its directory whose removal is three hours old, once an issuer could tell of it.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace grapevine::sim {
+
+struct ClosedYearConfig {
+    std::uint64_t seed = 1;
+    std::size_t nodes = 100;
+    std::size_t days = 365;
+    bool has_grace = true;  // Without one, a sleeper must be found to be shut out.
+};
+
+struct ClosedYearReport {
+    std::vector<std::string> findings;  // The run ends after the hour of the first.
+    std::uint64_t renewals = 0, joins = 0, removals = 0, restarts = 0, sleeps = 0;
+    std::uint64_t returns_after_expiry = 0;
+    std::uint64_t hours_without_issuer = 0;
+    std::size_t records_most = 0;  // That the first issuer kept at one time.
+};
+
+ClosedYearReport run_closed_year(const ClosedYearConfig& config);
+
+}  // namespace grapevine::sim

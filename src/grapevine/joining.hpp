@@ -1,0 +1,61 @@
+#pragma once
+
+// Turns a join token into an admission ticket, before the node starts. A temporary host on a loop of its own asks the
+// issuer, directly or through a relay (services/admission/issuing.hpp).
+//
+// Rules
+//  1. The key is written down before the issuer is asked. So if the answer is lost, the same node can ask again.
+//  2. If the token is refused, whatever this made in the data directory is removed.
+//  3. A data directory with a ticket needs no token, unless that ticket has lapsed or was revoked. A data directory of
+//     another mesh is never changed.
+
+#include <cstdint>
+#include <filesystem>
+#include <vector>
+
+#include <grapevine/node.hpp>
+
+#include "base/ed25519.hpp"
+#include "base/result.hpp"
+
+namespace grapevine {
+
+enum class JoinFault : std::uint8_t { cut_short, mistyped, used_up, expired, withdrawn, no_answer, other };
+struct JoinError {
+    JoinFault fault = JoinFault::other;
+    base::Error error;  // It never quotes the token.
+};
+
+struct Joined {
+    enum class When : std::uint8_t { now, with_this_token, with_another_token };
+    When when = When::now;
+    NodeOptions options;  // With all that the token says in its place; without a data directory, also with the ticket.
+    base::SecretKey key;
+};
+
+// `given` is the token itself, a file with it, or "-" for stdin.
+base::Result<std::string> read_token(const std::string& given);
+
+// Blocks for at most `options.join_timeout`.
+tl::expected<Joined, JoinError> join_mesh(const NodeOptions& options);
+
+// Whether a node has run in this data directory, or was made there. A key alone does not count.
+[[nodiscard]] bool is_inhabited(const std::filesystem::path& data_dir);
+base::Error lives_there(const std::filesystem::path& data_dir);
+
+// Takes back the making of a node's data directory: unless keep() is called, whatever was not there before is removed.
+class DataDirDraft {
+public:
+    explicit DataDirDraft(std::filesystem::path path);
+    ~DataDirDraft();
+    DataDirDraft(const DataDirDraft&) = delete;
+    DataDirDraft& operator=(const DataDirDraft&) = delete;
+    void keep() { path_.clear(); }
+
+private:
+    std::filesystem::path path_;
+    bool existed_ = false;
+    std::vector<std::filesystem::path> before_;
+};
+
+}  // namespace grapevine

@@ -1,0 +1,287 @@
+// Issuing: the certificate, the roster, and what the operator asks for. issuing_answers.cpp has what peers ask for.
+
+#include "services/admission/issuing.hpp"
+
+#include <algorithm>
+
+#include "admission/calendar.hpp"
+#include "base/overloaded.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+constexpr base::Duration kUpkeepEvery = std::chrono::minutes(1);
+// A mass join is written down a few times, and renewals hardly wear a memory card.
+constexpr base::Duration kRosterChangeWithin = std::chrono::seconds(5);
+constexpr base::Duration kRosterRefreshWithin = std::chrono::hours(6);
+
+std::string grants_text(const std::vector<wire::TopicGrant>& topics) {
+    if (topics == wire::all_topics()) return "all topics";
+    std::string text;
+    for (const wire::TopicGrant& grant : topics)
+        text += (text.empty() ? "" : ", ") + std::string(wire::name(grant.right)) + ' ' + grant.pattern;
+    return text.empty() ? "no topics" : text;
+}
+
+}  // namespace
+
+Issuing::Issuing(const node::Context& context, Admission& admission, RecordExchange& exchange, ReportAdmission report)
+    : kernel_(context.kernel),
+      key_(context.key),
+      config_(context.config),
+      directory_(context.directory),
+      admission_(admission),
+      exchange_(exchange),
+      report_(std::move(report)),
+      stored_certificate_(kCertificateStore, config_.admission, report_),
+      stored_invitations_(kInvitationsStore, config_.admission, report_),
+      stored_roster_(kRosterStore, config_.admission, report_) {
+    admission.set_second_chance([this](const auto& peer, auto shown) { return on_refused_hello(peer, shown); });
+    admission.on_change([this] { note(key_.id()); });
+    admission.on_record([this](const wire::SignedRecord& record) { on_record(record); });
+}
+
+void Issuing::on_start() {
+    certificate_ = stored_certificate_.load(wire::read_certificate);
+    invitations_ = stored_invitations_.load(admission::decode_invitations).value_or(admission::Invitations{});
+    roster_ = stored_roster_.load(admission::Roster::decode).value_or(admission::Roster{});
+    note(key_.id());
+}
+
+base::Status Issuing::check_certificate(const wire::SignedCertificate& certificate) const {
+    const auto refuse = [](const std::string& why) {
+        return base::fail(base::ErrorCode::denied, "issuer certificate: " + why);
+    };
+    if (certificate.value.issuer != key_.id()) return refuse("is for node " + certificate.value.issuer.short_hex());
+    if (certificate.value.mesh != config_.mesh) return refuse("is for mesh '" + certificate.value.mesh + "'");
+    if (!gatekeeper().trusts(certificate.authority))
+        return refuse("authority " + certificate.authority.short_hex() + " does not count here");
+    if (gatekeeper().records().is_revoked(certificate.authority, key_.id())) return refuse("this issuer is revoked");
+    return admission::Issuer(key_, certificate).check_valid(wall());
+}
+
+base::Result<admission::Issuer> Issuing::issuer() const {
+    if (certificate_) {
+        if (const auto valid = check_certificate(*certificate_); !valid) return tl::unexpected(valid.error());
+        return admission::Issuer(key_, *certificate_);
+    }
+    const std::string self = name_of(key_.id());
+    if (!gatekeeper().closed())
+        return base::fail(base::ErrorCode::denied, self + ": its mesh is open; 'grapevine init' makes a closed one");
+    const std::vector<wire::EndpointAddr> others = issuers();
+    return base::fail(base::ErrorCode::denied,
+                      self + " is no issuer; " +
+                          (others.empty() ? "'grapevine mesh delegate' makes it one"
+                                          : "type this on the host of " + name_of(others.front().id)));
+}
+
+// With the type and the grants that this node has, as far as the certificate has them too.
+base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertificate& certificate) const {
+    const auto own = wire::read_ticket(admission_.own_ticket());
+    wire::Rights rights{{config_.type}, own ? own->value.topics : certificate.value.rights.topics};
+    if (!wire::check_within({rights.types, rights.topics}, certificate.value.rights))
+        rights.topics = certificate.value.rights.topics;
+    return admission::Issuer(key_, certificate).admit_self(std::move(rights), wall());
+}
+
+base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    if (auto valid = check_certificate(certificate); !valid) return valid;
+    const auto ticket = own_ticket_by(certificate);
+    if (!ticket) return tl::unexpected(ticket.error());
+    if (auto saved = stored_certificate_.save(certificate.envelope, now); !saved) return saved;
+    certificate_ = certificate;
+    audit("delegate", certificate.authority,
+          "this node is an issuer until " + admission::utc_text(certificate.value.expires_unix_s));
+    look_after_certificate();
+    return admission_.take_ticket(*ticket, now);
+}
+
+std::optional<wire::SignedTicket> Issuing::renew_own(std::uint64_t expires_unix_s) {
+    auto ticket = issuer() ? own_ticket_by(*certificate_) : base::invalid("");
+    return ticket && ticket->value.expires_unix_s > expires_unix_s ? std::optional(std::move(*ticket)) : std::nullopt;
+}
+
+// If it cannot be written down, the change is taken back.
+base::Status Issuing::change_invitations(const base::EndpointId& key,
+                                         const std::optional<admission::InvitationState>& before) {
+    auto saved = stored_invitations_.save(admission::encode_invitations(invitations_), kernel_.now());
+    if (!saved) before ? void(invitations_[key] = *before) : void(invitations_.erase(key));
+    return saved;
+}
+
+base::Result<wire::SignedInvitation> Issuing::invite(const base::EndpointId& key,
+                                                     const admission::InvitationTerms& terms,
+                                                     std::vector<wire::TransportAddr> addrs, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto self = issuer();
+    if (!self) return tl::unexpected(self.error());
+    auto invitation = self->invite(invitations_, key, terms, std::move(addrs), wall());
+    if (!invitation) return invitation;
+    if (const auto saved = change_invitations(key, std::nullopt); !saved) return tl::unexpected(saved.error());
+    audit("invite", key_.id(),
+          "token " + key.short_hex() + " admits " + std::to_string(terms.uses) + " of type " + terms.type + " until " +
+              admission::utc_text(invitation->value.expires_unix_s) + ", with " +
+              grants_text(invitations_.at(key).terms.topics));
+    return invitation;
+}
+
+// It stays withdrawn also if that cannot be written down.
+base::Status Issuing::withdraw(const base::EndpointId& key, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto found = invitations_.find(key);
+    if (found == invitations_.end())
+        return base::fail(base::ErrorCode::not_found, "token " + key.short_hex() + ": this node has not made it");
+    if (!std::exchange(found->second.is_withdrawn, true)) audit("withdraw", key_.id(), "token " + key.short_hex());
+    return change_invitations(key, found->second);
+}
+
+base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto self = issuer();
+    if (!self) return tl::unexpected(self.error());
+    const admission::RosterEntry* member = roster_.find(node);
+    const auto ticket = wire::read_ticket(member != nullptr ? member->ticket : base::ByteView());
+    const auto record = self->remove(node, ticket ? &ticket->value : nullptr, wall());
+    if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
+    return exchange_.publish(record->envelope, now);
+}
+
+base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto self = issuer();
+    if (!self) return tl::unexpected(self.error());
+    if (peering.authority && gatekeeper().trusts(*peering.authority))
+        return base::invalid("authority: is this mesh's own; give the other mesh's");
+    peering.changed_unix_ms = wall().unix_ms;
+    const auto& known = gatekeeper().records().peerings();
+    if (const auto before = known.find(peering.mesh); before != known.end()) {
+        const std::uint64_t last = std::get<wire::Peering>(before->second.record.value.content).changed_unix_ms;
+        if (last == UINT64_MAX) return base::fail("the peering cannot be changed: revoke the issuer that signed it");
+        peering.changed_unix_ms = std::max(peering.changed_unix_ms, last + 1);
+    }
+    const auto record = self->peer(std::move(peering), wall());
+    return record ? exchange_.publish(record->envelope, now) : tl::unexpected(record.error());
+}
+
+void Issuing::on_record(const wire::SignedRecord& record) {
+    if (record.value.mesh != config_.mesh) return;
+    const base::EndpointId& by = wire::signer_of(record);
+    std::visit(base::Overloaded{[&](const wire::Removal& removal) {
+                                    if (record.value.sponsors.empty()) audit("remove", by, name_of(removal.node));
+                                    if (roster_.find(removal.node) != nullptr) prolong(record);
+                                },
+                                [&](const wire::IssuerRevocation& revocation) {
+                                    if (revocation.first == base::EndpointId{})
+                                        audit("revoke", by, name_of(revocation.issuer));
+                                },
+                                [&](const wire::Peering& peering) {
+                                    if (!peering.authority) return audit("unpeer", by, "mesh " + peering.mesh);
+                                    audit("peer", by,
+                                          "mesh " + peering.mesh + " of authority " + peering.authority->short_hex() +
+                                              ", with " + grants_text(peering.visitors.topics));
+                                }},
+               record.value.content);
+}
+
+void Issuing::prolong(const wire::SignedRecord& record) {
+    const auto self = certificate_ ? issuer() : base::invalid("");
+    if (const auto longer = self ? self->prolonged(record, wall()) : std::nullopt)
+        (void)exchange_.publish(longer->envelope, kernel_.now());
+}
+
+void Issuing::audit(std::string action, const base::EndpointId& by, std::string text) {
+    report_(AdmissionNews{AdmissionEvent::decided, by, std::move(text), std::move(action)});
+}
+
+void Issuing::look_after_certificate() {
+    const wire::IssuerCertificate& limits = certificate_->value;
+    const std::uint64_t notice =
+        std::min(admission::kCertificateEndsS, (limits.expires_unix_s - limits.signed_unix_s) / 3);
+    const bool ends = admission::has_expired(limits.expires_unix_s - notice, wall());
+    if (std::exchange(has_warned_, ends) == ends) return;
+    report_(AdmissionNews{AdmissionEvent::certificate_ends, key_.id(),
+                          ends ? admission::utc_text(limits.expires_unix_s) : ""});
+}
+
+void Issuing::on_deadline(base::Now now, node::Work&) {
+    if (stored_roster_.is_due(now)) (void)stored_roster_.save(roster_.encode(), now);
+    if (now < upkeep_at_ || !gatekeeper().closed()) return;
+    upkeep_at_ = now + kUpkeepEvery;
+    note(roster_.expire(wall()));
+    if (!certificate_) return;
+    if (stored_invitations_.is_due(now))
+        (void)stored_invitations_.save(admission::encode_invitations(invitations_), now);
+    look_after_certificate();
+    std::vector<wire::SignedRecord> peerings;  // Prolonging one changes the table.
+    for (const auto& [mesh, kept] : gatekeeper().records().peerings())
+        peerings.push_back(kept.record);
+    for (const wire::SignedRecord& record : peerings)
+        prolong(record);
+}
+
+void Issuing::on_leave() {
+    if (!gatekeeper().closed() || admission_.own_ticket().empty()) return;
+    for (const auto& [id, entry] : directory_.entries())
+        (void)roster_.note_gone(id, wall());
+    (void)stored_roster_.save(roster_.encode(), kernel_.now());
+}
+
+void Issuing::on_directory_changed(const directory::Effects& changes) {
+    if (!gatekeeper().closed()) return;
+    for (const directory::Effect& change : changes) {
+        if (const auto* added = std::get_if<directory::EntryAdded>(&change)) note(added->id);
+        if (const auto* updated = std::get_if<directory::EntryUpdated>(&change)) note(updated->id);
+        if (const auto* removed = std::get_if<directory::EntryRemoved>(&change)) {
+            present_issuers_.erase(removed->id);
+            note(roster_.note_gone(removed->id, wall()));
+        }
+    }
+}
+
+// The gatekeeper has verified the ticket of everybody in the directory.
+void Issuing::note(const base::EndpointId& node) {
+    const directory::Entry* entry = directory_.find(node);
+    if (entry == nullptr) return;
+    const wire::Digest& digest = entry->digest();
+    const base::Bytes& shown = node == key_.id() ? admission_.own_ticket() : digest.ticket;
+    const admission::RosterEntry* known = roster_.find(node);
+    if (known != nullptr && !known->is_issuer && known->ticket == shown) return;
+    const auto ticket = wire::read_ticket(shown);
+    if (!ticket || ticket->value.node != node) return;
+    ticket->value.is_issuers_own() ? void(present_issuers_.insert(node)) : void(present_issuers_.erase(node));
+    note(roster_.note(*ticket, digest.type, digest.addrs, wall()));
+}
+
+void Issuing::note(admission::Roster::Change change) {
+    using enum admission::Roster::Change;
+    if (change != none)
+        stored_roster_.save_by(kernel_.now() + (change == changed ? kRosterChangeWithin : kRosterRefreshWithin));
+}
+
+std::vector<wire::EndpointAddr> Issuing::issuers() const {
+    std::vector<wire::EndpointAddr> found;
+    for (const auto& [id, member] : roster_.members()) {
+        if (!member.is_issuer || id == key_.id() || member.addrs.empty()) continue;
+        const auto ticket = wire::read_ticket(member.ticket);
+        if (ticket && !gatekeeper().records().is_revoked(ticket->authority, id)) found.push_back({id, member.addrs});
+    }
+    std::ranges::stable_sort(found, std::greater<>(), [&](const wire::EndpointAddr& one) {
+        return std::pair(present_issuers_.contains(one.id), roster_.find(one.id)->last_seen_unix_s);
+    });
+    return found;
+}
+
+std::string Issuing::name_of(const base::EndpointId& node) const {
+    if (directory_.find(node) != nullptr) return directory_.name_of(node);
+    const admission::RosterEntry* member = roster_.find(node);
+    return member != nullptr ? config_.mesh + '.' + member->type + '.' + node.short_hex(6) : node.short_hex();
+}
+
+void Issuing::add_counters(std::vector<node::NamedCounter>& counters) const {
+    node::append(counters, "admission.",
+                 {{"redeemed", redeemed_}, {"renewed", renewed_}, {"denied.token", refused_tokens_}});
+}
+
+}  // namespace grapevine::services

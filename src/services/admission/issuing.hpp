@@ -1,0 +1,103 @@
+#pragma once
+
+// Keeps the roster of a closed mesh (admission/roster.hpp), and on an issuer makes and redeems invitations, renews
+// tickets and signs records (admission/issuer.hpp). docs/design/0012-issuers.md gives the reasons.
+//
+// Rules
+//  1. A node without a valid ticket gets no session. Its hello shows its application or its expired ticket, and the
+//     refusal carries the answer. A member asks with RenewTicket.
+//  2. The use of an invitation is written down before the ticket is sent. If that fails, there is no ticket.
+//  3. A node that cannot renew a ticket names the issuers that it knows, but only to the holder of such a ticket.
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "admission/issuer.hpp"
+#include "services/admission/admission.hpp"
+#include "services/admission/record_exchange.hpp"
+#include "services/admission/store.hpp"
+
+namespace grapevine::services {
+
+class Issuing final : public node::Service {
+public:
+    Issuing(const node::Context& context, Admission& admission, RecordExchange& exchange, ReportAdmission report);
+
+    // Makes this node an issuer, or replaces its certificate. It signs its own ticket from then on. Errors: the
+    // certificate is not this node's, not of its authority, revoked or expired, or does not allow its type.
+    base::Status set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now);
+
+    // Errors of these four: denied if this node is no issuer, and those of admission::Issuer.
+    // `key` is that of wire::invitation_key().
+    base::Result<wire::SignedInvitation> invite(const base::EndpointId& key, const admission::InvitationTerms& terms,
+                                                std::vector<wire::TransportAddr> addrs, base::TimePoint now);
+    // Nodes that it has admitted stay.
+    base::Status withdraw(const base::EndpointId& key, base::TimePoint now);
+    base::Status remove(const base::EndpointId& node, base::TimePoint now);
+    // Sets `changed_unix_ms` itself.
+    base::Status peer(wire::Peering peering, base::TimePoint now);
+
+    // For Renewal. Absent: this node is no issuer, or cannot sign a ticket that lasts longer than `expires_unix_s`.
+    [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
+    // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
+    [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
+    // Those in the directory, this node included.
+    [[nodiscard]] const std::set<base::EndpointId>& present_issuers() const { return present_issuers_; }
+
+    // Null: this node is no issuer.
+    [[nodiscard]] const wire::SignedCertificate* certificate() const { return certificate_ ? &*certificate_ : nullptr; }
+    [[nodiscard]] const admission::Invitations& invitations() const { return invitations_; }
+    [[nodiscard]] const admission::Roster& roster() const { return roster_; }
+    // As the directory would name it; the beginning of its id if it is not known.
+    [[nodiscard]] std::string name_of(const base::EndpointId& node) const;
+
+private:
+    void on_start() override;
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return stored_roster_.due(); }
+    void on_leave() override;
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
+    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  node::Work& work) override;
+    void on_directory_changed(const directory::Effects& changes) override;
+
+    [[nodiscard]] admission::Gatekeeper& gatekeeper() const { return admission_.state().gatekeeper(); }
+    [[nodiscard]] base::WallTime wall() const { return admission_.state().wall(kernel_.now()); }
+    [[nodiscard]] base::Status check_certificate(const wire::SignedCertificate& certificate) const;
+    [[nodiscard]] base::Result<admission::Issuer> issuer() const;
+    [[nodiscard]] base::Result<wire::SignedTicket> own_ticket_by(const wire::SignedCertificate& certificate) const;
+    [[nodiscard]] std::optional<wire::TicketAnswer> on_refused_hello(const base::EndpointId& peer,
+                                                                     base::ByteView shown);
+    [[nodiscard]] wire::TicketAnswer redeem(const base::EndpointId& peer, base::ByteView application);
+    [[nodiscard]] std::optional<wire::TicketAnswer> renew(const base::EndpointId& peer, base::ByteView ticket);
+    [[nodiscard]] wire::TicketAnswer with_issuers(wire::TicketAnswer answer) const;
+    base::Status change_invitations(const base::EndpointId& key,
+                                    const std::optional<admission::InvitationState>& before);
+    void note(const base::EndpointId& node);
+    void note(admission::Roster::Change change);
+    void on_record(const wire::SignedRecord& record);
+    void prolong(const wire::SignedRecord& record);
+    void look_after_certificate();
+    void audit(std::string action, const base::EndpointId& by, std::string text);
+
+    node::Kernel& kernel_;
+    const base::SecretKey& key_;
+    const node::MeshConfig& config_;
+    const directory::Directory& directory_;
+    Admission& admission_;
+    RecordExchange& exchange_;
+    ReportAdmission report_;
+    StoredValue stored_certificate_, stored_invitations_, stored_roster_;
+    std::optional<wire::SignedCertificate> certificate_;
+    admission::Invitations invitations_;
+    admission::Roster roster_;
+    std::set<base::EndpointId> present_issuers_;
+    base::TimePoint upkeep_at_{};  // It has no wake-up of its own: the gatekeeper looks at the clock every minute.
+    bool has_warned_ = false;      // Of the certificate's end.
+    std::uint64_t redeemed_ = 0, renewed_ = 0, refused_tokens_ = 0;
+};
+
+}  // namespace grapevine::services

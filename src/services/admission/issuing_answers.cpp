@@ -1,0 +1,84 @@
+// Issuing: the answers to nodes that ask for a ticket.
+
+#include "admission/calendar.hpp"
+#include "services/admission/issuing.hpp"
+
+namespace grapevine::services {
+
+using wire::Verdict;
+
+std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::EndpointId& peer, base::ByteView shown) {
+    if (!shown.empty() && shown.front() == wire::kApplicationKind) {
+        wire::TicketAnswer answer = redeem(peer, shown);
+        ++(answer.verdict == Verdict::granted ? redeemed_ : refused_tokens_);
+        return answer;
+    }
+    const auto ticket = wire::read_ticket(shown);
+    if (!ticket || ticket->value.node != peer || !gatekeeper().trusts(ticket->authority)) return std::nullopt;
+    if (const wire::SignedRecord* record = gatekeeper().records().voiding(ticket->authority, ticket->value)) {
+        if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;
+        return wire::TicketAnswer{Verdict::removed, {}, record->envelope};
+    }
+    return admission::has_expired(ticket->value.expires_unix_s, wall()) ? renew(peer, shown) : std::nullopt;
+}
+
+wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView envelope) {
+    const auto application = wire::read_application(envelope);
+    if (!application || !certificate_) return {Verdict::unknown};
+    const base::EndpointId& key = application->invitation.value.key;
+    const auto found = invitations_.find(key);
+    const auto before = found != invitations_.end() ? std::optional(found->second) : std::nullopt;
+    const auto self = issuer();
+    if (!self)
+        return before ? wire::TicketAnswer{Verdict::failed, self.error().message}
+                      : wire::TicketAnswer{Verdict::unknown};
+    wire::TicketAnswer answer = self->redeem(invitations_, peer, envelope, gatekeeper().records(), wall());
+    if (answer.verdict != Verdict::granted || found->second == *before) return answer;
+    if (!change_invitations(key, before)) return {Verdict::failed, "the issuer cannot write to its data directory"};
+    const auto ticket = wire::read_ticket(answer.evidence);
+    if (!ticket->value.issuance->is_ephemeral) note(roster_.note(*ticket, before->terms.type, {}, wall()));
+    audit("join", key_.id(),
+          config_.mesh + '.' + before->terms.type + '.' + peer.short_hex(6) + " with token " + key.short_hex());
+    return answer;
+}
+
+// Absent: the ticket is not one that anybody renews.
+std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, base::ByteView shown) {
+    const auto ticket = gatekeeper().examine_renewable(peer, shown);
+    if (!ticket) return std::nullopt;
+    const auto self = certificate_ ? issuer() : base::invalid("");
+    if (!self) return with_issuers({Verdict::ask_issuer});
+    wire::TicketAnswer answer = self->renew(ticket->value, wall());
+    if (answer.verdict != Verdict::granted) return with_issuers(std::move(answer));
+    ++renewed_;
+    // So that a removal outlasts this ticket, also if its node never shows it.
+    const auto renewed = wire::read_ticket(answer.evidence);
+    if (!renewed->value.issuance->is_ephemeral && !renewed->value.types.empty())
+        note(roster_.note(*renewed, renewed->value.types.front(), {}, wall()));
+    return answer;
+}
+
+wire::TicketAnswer Issuing::with_issuers(wire::TicketAnswer answer) const {
+    answer.issuers = issuers();
+    if (answer.issuers.size() > wire::kIssuerHintsMax) answer.issuers.resize(wire::kIssuerHintsMax);
+    while (wire::encode_admission_message(answer).size() > wire::kRefusalDetailMax)
+        answer.issuers.pop_back();
+    return answer;
+}
+
+std::optional<node::Terms> Issuing::terms(const wire::MeshFrame& frame) const {
+    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    if (own == nullptr || !wire::is_admission_message<wire::RenewTicket>(own->message)) return std::nullopt;
+    return node::Terms{admission::FrameClass::revocations, true};
+}
+
+void Issuing::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
+                       node::Work& work) {
+    const auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
+    const auto answer = renew(from.id, std::get<wire::RenewTicket>(*message).ticket);
+    if (!answer) return work.tell(node::EndExchange{exchange, node::EndCause::refused});
+    work.tell(node::SendFrame{exchange, wire::AdmissionFrame{wire::encode_admission_message(*answer)}});
+}
+
+}  // namespace grapevine::services

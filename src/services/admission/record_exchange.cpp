@@ -1,0 +1,221 @@
+#include "services/admission/record_exchange.hpp"
+
+#include <algorithm>
+#include <limits>
+
+#include "wire/postcard.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+constexpr std::uint8_t kStoredRecordsVersion = 1;
+
+wire::AdmissionFrame record_frame(const wire::AdmissionMessage& message) {
+    return {wire::encode_admission_message(message)};
+}
+
+}  // namespace
+
+base::Result<StoredRecords> decode_stored_records(base::ByteView bytes) {
+    wire::Reader in("records", bytes);
+    if (in.u8("version") != kStoredRecordsVersion) in.fail("version", "is unknown");
+    StoredRecords records;
+    for (std::size_t left = in.count("records", bytes.size()); left > 0 && in.ok(); --left) {
+        const base::WallTime learned{in.u64("learned")};
+        const base::ByteView envelope = in.bytes("record", wire::kMeshRecordMax);
+        records.emplace_back(learned, base::Bytes(envelope.begin(), envelope.end()));
+    }
+    return in.finish(std::move(records));
+}
+
+RecordExchange::RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission,
+                               const Lookups& lookups, ReportAdmission report)
+    : kernel_(context.kernel),
+      work_(context.work),
+      config_(context.config),
+      rng_(context.rng),
+      overlay_(overlay),
+      admission_(admission),
+      lookups_(lookups),
+      report_(std::move(report)),
+      stored_(kRecordsStore, context.config.admission, report_) {
+    admission.on_record([this](const wire::SignedRecord& record) {
+        stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // Once for a burst.
+        if (record.value.mesh == config_.mesh) offer_to_meshes_now();
+    });
+}
+
+void RecordExchange::on_start() {
+    for (const auto& [learned, envelope] : stored_.load(decode_stored_records).value_or(StoredRecords{}))
+        (void)admission_.take_record(envelope, learned);
+    offer_to_meshes_now();
+}
+
+base::Status RecordExchange::save() {
+    wire::Writer out;
+    out.u8(kStoredRecordsVersion);
+    out.varint(records().size());
+    for (const admission::KeptRecord* kept : records().all()) {
+        out.varint(kept->learned.unix_ms);
+        out.bytes(kept->record.envelope);
+    }
+    return stored_.save(out.take(), kernel_.now());
+}
+
+base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto taken = admission_.take_record(envelope);
+    if (!taken) return tl::unexpected(taken.error());
+    if (!*taken) return {};
+    overlay_.broadcast_on(overlay_.mesh_topic(), {envelope.begin(), envelope.end()});
+    const base::Status saved = save();
+    return saved ? saved : base::fail(saved.error().code, "the mesh was told, but: " + saved.error().message);
+}
+
+void RecordExchange::on_leave() {
+    if (stored_.due()) (void)save();
+}
+
+void RecordExchange::on_deadline(base::Now now, node::Work&) {
+    if (stored_.is_due(now)) (void)save();
+    std::erase_if(offer_at_, [&](const auto& one) { return records().peering(one.first) == nullptr; });
+    for (auto& [mesh, at] : offer_at_) {
+        if (at > now) continue;
+        at = now + kOfferAgain;
+        offer_to_mesh(mesh);
+    }
+}
+
+std::optional<base::TimePoint> RecordExchange::next_deadline() const {
+    std::optional<base::TimePoint> deadline = stored_.due();
+    for (const auto& [mesh, at] : offer_at_)
+        deadline = base::earliest(deadline, at);
+    return deadline;
+}
+
+std::vector<const admission::KeptRecord*> RecordExchange::records_of(std::string_view mesh) const {
+    std::vector<const admission::KeptRecord*> all = records().all();
+    std::erase_if(all, [&](const admission::KeptRecord* kept) {
+        const wire::MeshRecord& record = kept->record.value;
+        return !mesh.empty() && (record.mesh != mesh || std::holds_alternative<wire::Peering>(record.content));
+    });
+    return all;
+}
+
+std::uint64_t RecordExchange::fingerprint(std::string_view mesh) const {
+    std::uint64_t sum = 0;
+    for (const admission::KeptRecord* kept : records_of(mesh))
+        sum += kept->id;
+    return sum;
+}
+
+void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session) {
+    const node::ExchangeId exchange = work_.next_exchange();
+    const wire::OfferRecords message{offer.own_mesh, fingerprint(offer.own_mesh)};
+    work_.tell(node::BeginExchange{exchange, peer, record_frame(message), node::Last::no, session});
+    offers_[exchange] = std::move(offer);
+}
+
+void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
+    if (peer.standing == node::PeerRole::member && records().size() > 0)
+        offer(peer.id, {}, node::SessionChoice::existing);
+}
+
+void RecordExchange::offer_to_meshes_now() {
+    if (config_.type != node::kGatewayType || records().peerings().empty() || records_of(config_.mesh).empty()) return;
+    for (const auto& [mesh, kept] : records().peerings())
+        offer_at_[mesh] = kernel_.now() + std::chrono::milliseconds(100);
+}
+
+void RecordExchange::offer_to_mesh(const std::string& mesh) {
+    for (const fabric::Side& side : lookups_.backbone().table().sides(mesh)) {
+        if (side.gateways.empty()) continue;
+        const wire::EndpointAddr& gateway = side.gateways[rng_.index(side.gateways.size())];
+        kernel_.learn_address(gateway, paths::AddressSource::directory);
+        admission_.learn_mesh(gateway.id, mesh);
+        offer(gateway.id, {config_.mesh, mesh}, node::SessionChoice::dial);
+    }
+}
+
+std::optional<node::Terms> RecordExchange::terms(const wire::MeshFrame& frame) const {
+    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    if (own == nullptr) return std::nullopt;
+    if (!wire::is_admission_message<wire::OfferRecords, wire::KnownRecords, wire::RecordPage>(own->message))
+        return std::nullopt;
+    return node::Terms{admission::FrameClass::exchange};
+}
+
+void RecordExchange::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame,
+                              base::TimePoint, node::Work& work) {
+    auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
+    const auto* offered = std::get_if<wire::OfferRecords>(&*message);
+    if (offered != nullptr && !exchange.is_ours() && !fetches_.contains(exchange))
+        return on_offer(from, exchange, *offered);
+    if (auto* known = std::get_if<wire::KnownRecords>(&*message); known != nullptr && offers_.contains(exchange))
+        return on_known(exchange, offers_.at(exchange), std::move(*known));
+    if (const auto* page = std::get_if<wire::RecordPage>(&*message); page != nullptr && fetches_.contains(exchange))
+        return on_page(exchange, fetches_.at(exchange), *page);
+    work.tell(node::EndExchange{exchange, node::EndCause::violated, "records out of turn"});
+}
+
+void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer) {
+    const auto* visitor = admission_.state().gatekeeper().holders().find({from.id, admission::Use::visitor});
+    const bool is_of_peer =
+        visitor != nullptr && visitor->mesh == offer.mesh && records().peering(offer.mesh) != nullptr;
+    if (from.standing != node::PeerRole::member && !is_of_peer)
+        return work_.tell(node::EndExchange{exchange, node::EndCause::refused});
+    if (offer.fingerprint == fingerprint(offer.mesh)) return work_.tell(node::EndExchange{exchange});
+    wire::KnownRecords known;
+    for (const admission::KeptRecord* kept : records_of(offer.mesh))
+        if (known.ids.size() < wire::kKnownRecordsMax) known.ids.push_back(kept->id);
+    fetches_[exchange] = false;
+    work_.tell(node::SendFrame{exchange, record_frame(known), node::Last::no});
+}
+
+// An empty page ends them.
+void RecordExchange::on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known) {
+    std::ranges::sort(known.ids);
+    wire::RecordPage page;
+    std::size_t bytes = 0;
+    const auto send_page = [&](node::Last last) {
+        work_.tell(node::SendFrame{exchange, record_frame(std::exchange(page, {})), last});
+        bytes = 0;
+    };
+    for (const admission::KeptRecord* kept : records_of(offer.own_mesh)) {
+        if (std::ranges::binary_search(known.ids, kept->id)) continue;
+        page.envelopes.push_back(kept->record.envelope);
+        bytes += kept->record.envelope.size() + wire::kVarint16Max;
+        const bool is_full = bytes + 2 * wire::kMeshRecordMax > wire::kAdmissionMessageMax;
+        if (is_full || page.envelopes.size() == wire::kPageRecordsMax) send_page(node::Last::no);
+    }
+    if (!page.envelopes.empty()) send_page(node::Last::no);
+    send_page(node::Last::yes);
+}
+
+// A record that does not count here is no fault: the peer may know of a peering or an authority that this node does
+// not.
+void RecordExchange::on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page) {
+    if (page.envelopes.empty()) return work_.tell(node::EndExchange{exchange});
+    for (const base::Bytes& envelope : page.envelopes) {
+        const auto taken = admission_.take_record(envelope);
+        if (!taken && taken.error().code == base::ErrorCode::invalid)
+            return work_.tell(node::EndExchange{exchange, node::EndCause::refused});
+        has_news = has_news || taken.value_or(false);
+    }
+}
+
+void RecordExchange::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
+                                      base::TimePoint now, node::Work&) {
+    if (const auto offered = offers_.extract(exchange); !offered.empty() && error.empty()) {
+        const auto at = offer_at_.find(offered.mapped().other_mesh);
+        // Unless there was a change meanwhile, which has brought the time forward.
+        if (at != offer_at_.end() && at->second > now + std::chrono::seconds(1)) at->second = now + kOfferEvery;
+    }
+    if (const auto fetched = fetches_.extract(exchange); fetched.empty() || !fetched.mapped()) return;
+    for (const base::EndpointId& neighbor : kernel_.mesh_neighbors())
+        if (neighbor != peer) offer(neighbor, {}, node::SessionChoice::any);
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,83 @@
+#pragma once
+
+// Spreads the records of a closed mesh (admission/records.hpp), and keeps them over a restart.
+//
+// Rules
+//  1. A record that begins at this node is broadcast on the mesh's topic.
+//  2. On each new session, members compare fingerprints and send what the other lacks (wire/admission_messages.hpp).
+//     That repairs what gossip has missed. A node that learns something this way offers it to its neighbours.
+//  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
+//     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
+//  4. A node without records sends nothing.
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "services/admission/admission.hpp"
+#include "services/admission/store.hpp"
+#include "services/common/lookups.hpp"
+
+namespace grapevine::services {
+
+// For a restart. In postcard: version u8 · list of (learned u64, envelope).
+using StoredRecords = std::vector<std::pair<base::WallTime, base::Bytes>>;
+base::Result<StoredRecords> decode_stored_records(base::ByteView bytes);
+
+class RecordExchange final : public node::Service {
+public:
+    static constexpr base::Duration kOfferEvery = std::chrono::minutes(10);
+    static constexpr base::Duration kOfferAgain = std::chrono::seconds(15);
+
+    RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
+                   ReportAdmission report);
+
+    // Takes a record that was signed on this host, writes it down and tells the mesh. One that is known is no error.
+    base::Status publish(base::ByteView envelope, base::TimePoint now);
+
+private:
+    struct Offer {
+        std::string own_mesh;    // As in wire::OfferRecords.
+        std::string other_mesh;  // Of the peer; empty: it is a member.
+    };
+
+    void on_start() override;
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
+    void on_leave() override;
+    void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
+    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  node::Work& work) override;
+    void on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
+                          base::TimePoint now, node::Work& work) override;
+    [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override { return kind == wire::kMeshRecordKind; }
+    void on_gossip(const broadcast::Deliver& message) override { (void)admission_.take_record(message.content); }
+
+    [[nodiscard]] const admission::Records& records() const { return admission_.state().gatekeeper().records(); }
+    [[nodiscard]] std::vector<const admission::KeptRecord*> records_of(std::string_view mesh) const;
+    [[nodiscard]] std::uint64_t fingerprint(std::string_view mesh) const;
+    void offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session);
+    void offer_to_mesh(const std::string& mesh);
+    void offer_to_meshes_now();
+    void on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer);
+    void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
+    void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
+    base::Status save();
+
+    node::Kernel& kernel_;
+    node::Work& work_;
+    const node::MeshConfig& config_;
+    base::Rng& rng_;
+    node::Overlay& overlay_;
+    Admission& admission_;
+    const Lookups& lookups_;
+    ReportAdmission report_;
+    StoredValue stored_;
+    // One entry for each open exchange, which the sessions limit.
+    std::map<node::ExchangeId, Offer> offers_;
+    std::map<node::ExchangeId, bool> fetches_;                      // Whether a record was news.
+    std::map<std::string, base::TimePoint, std::less<>> offer_at_;  // By peered mesh; only on a gateway.
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,196 @@
+#include "services/admission/renewal.hpp"
+
+#include <algorithm>
+
+#include "admission/calendar.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr base::Duration kRenewalBackoffMin = seconds(1);
+constexpr base::Duration kRenewalBackoffMax = seconds(600);
+constexpr base::Duration kKnockBackoffMax = seconds(30);  // As for seeds.
+constexpr base::Duration kLookAtClockEvery = seconds(60);
+constexpr base::Duration kAfterRefusal = milliseconds(100);  // The refused connection is gone by then.
+
+}  // namespace
+
+Renewal::Renewal(const node::Context& context, node::Overlay& overlay, Admission& admission, Issuing& issuing,
+                 ReportAdmission report)
+    : kernel_(context.kernel),
+      work_(context.work),
+      rng_(context.rng),
+      overlay_(overlay),
+      admission_(admission),
+      issuing_(issuing),
+      report_(std::move(report)) {
+    admission.on_change([this] { plan(); });
+}
+
+void Renewal::plan() {
+    const base::Bytes& own = admission_.own_ticket();
+    if (plan_ && plan_->ticket == own) return;
+    const bool is_first = !plan_;
+    plan_.reset();
+    refusal_.reset();
+    hints_.clear();
+    if (const auto ticket = wire::read_ticket(own); ticket && ticket->value.issuance) {
+        const std::uint64_t life_ms = ticket->value.issuance->certificate.value.ticket_life_s * 1000;
+        const std::uint64_t expires_ms = ticket->value.expires_unix_s * 1000;
+        const std::uint64_t left_ms = std::min(expires_ms, life_ms / 2 + rng_.below(life_ms / 6));
+        plan_ = {own, expires_ms - left_ms, ticket->value.expires_unix_s,
+                 std::clamp<base::Duration>(milliseconds(life_ms / 100), kRenewalBackoffMin, kRenewalBackoffMax)};
+        // At the start, the seeds have the first try. A ticket that is due already must not be renewed in a loop.
+        const bool is_due = wall().unix_ms >= plan_->due_unix_ms;
+        if (is_first || !is_due) {
+            backoff_ = {};
+            look_after(is_first && !is_due ? kRenewalBackoffMin : kAfterRefusal);
+        }
+        for (const auto& [host, sessions] : hosts_)
+            work_.tell(
+                node::BeginExchange{work_.next_exchange(), host,
+                                    wire::AdmissionFrame{wire::encode_admission_message(wire::ShowTicket{own})}});
+    }
+    watch_issuers();
+}
+
+std::optional<base::TimePoint> Renewal::next_deadline() const {
+    return plan_ ? base::earliest(report_at_, look_at_) : std::nullopt;
+}
+
+void Renewal::look_after(base::Duration pause) {
+    look_at_ = kernel_.now() + pause;
+    look_at_wall_ = {wall().unix_ms + static_cast<std::uint64_t>(pause / milliseconds(1)) + 1};
+}
+
+void Renewal::on_deadline(base::Now now, node::Work&) {
+    if (!plan_ || kernel_.has_left()) return;
+    if (report_at_ && *report_at_ <= now) {
+        const auto first = admission_.state().gatekeeper().holders().earliest_expiry();
+        report_at_.reset();
+        has_reported_ = true;
+        report_(AdmissionNews{AdmissionEvent::no_issuer,
+                              {},
+                              admission::utc_text(std::min(plan_->expires_unix_s, first.value_or(UINT64_MAX)))});
+    }
+    if (now >= look_at_ || wall().unix_ms >= look_at_wall_.unix_ms) look();
+}
+
+void Renewal::look() {
+    const base::WallTime now = wall();
+    const bool is_due = now.unix_ms >= plan_->due_unix_ms;
+    const bool is_out =
+        kernel_.mesh_neighbors().empty() || !hints_.empty() || admission::has_expired(plan_->expires_unix_s, now);
+    const base::Duration until_due = milliseconds(
+        is_due ? 0 : std::min<std::uint64_t>(plan_->due_unix_ms - now.unix_ms, kLookAtClockEvery / milliseconds(1)));
+    if (!is_due && (!is_out || (hints_.empty() && issuing_.issuers().empty()))) {
+        backoff_ = {};
+        return look_after(until_due);
+    }
+    backoff_ = std::clamp(2 * backoff_, kRenewalBackoffMin, is_out ? kKnockBackoffMax : plan_->backoff_max);
+    const base::Duration pause = rng_.between(backoff_ / 2, backoff_);
+    look_after(is_due ? pause : std::min(pause, until_due));
+    if (const auto own = is_due ? issuing_.renew_own(plan_->expires_unix_s) : std::nullopt)
+        return take({wire::Verdict::granted, {}, own->envelope});
+    if (is_due) ask();
+    if (is_out) knock();
+}
+
+void Renewal::ask() {
+    std::vector<wire::EndpointAddr> issuers = issuing_.issuers();
+    std::erase_if(issuers, [&](const auto& one) { return !issuing_.present_issuers().contains(one.id); });
+    if (issuers.empty()) return;
+    const wire::AdmissionFrame frame{wire::encode_admission_message(wire::RenewTicket{plan_->ticket})};
+    work_.tell(node::BeginExchange{work_.next_exchange(), issuers[rng_.index(issuers.size())].id, frame,
+                                   node::Last::yes, node::SessionChoice::dial_again, true});
+}
+
+// Joining begins with a hello, which is all that an issuer needs.
+void Renewal::knock() {
+    const std::vector<wire::EndpointAddr> known = issuing_.issuers();
+    if (hints_.empty() && known.empty()) return;
+    const std::size_t turn = knocks_++ % (hints_.size() + known.size());
+    if (turn < hints_.size())
+        overlay_.join_via(overlay_.mesh_topic(), hints_[turn], paths::AddressSource::peer_data);
+    else
+        overlay_.join_via(overlay_.mesh_topic(), known[turn - hints_.size()], paths::AddressSource::remembered);
+}
+
+// Whoever sent it, a ticket and a record are verified, and a hint is only an address to try.
+void Renewal::take(wire::TicketAnswer answer) {
+    if (answer.verdict == wire::Verdict::granted) {
+        const auto ticket = wire::read_ticket(answer.evidence);
+        if (!ticket || !ticket->value.issuance || ticket->value.mesh != admission_.state().gatekeeper().policy().mesh)
+            return;
+        if (plan_ && ticket->value.expires_unix_s <= plan_->expires_unix_s) return;
+        const base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
+        if (taken) return;
+        answer = {wire::Verdict::failed, "the issuer's answer is no good here: " + taken.error().message};
+        report_(AdmissionNews{AdmissionEvent::refused, *ticket->value.issuer(), answer.text});
+    }
+    if (answer.verdict == wire::Verdict::removed) (void)admission_.take_record(answer.evidence);
+    if (!answer.issuers.empty() && std::exchange(hints_, answer.issuers).empty()) {
+        knocks_ = 0;
+        backoff_ = kRenewalBackoffMin / 2;
+        look_after(kAfterRefusal);
+    }
+    refusal_ = std::move(answer);
+}
+
+void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) {
+    if (!plan_ && admission_.state().application().empty()) return;
+    auto detail = wire::decode_admission_message(refusal.detail);
+    if (auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr) take(std::move(*answer));
+}
+
+std::optional<node::Terms> Renewal::terms(const wire::MeshFrame& frame) const {
+    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    return own != nullptr ? std::optional(node::Terms{admission::FrameClass::revocations}) : std::nullopt;
+}
+
+// The last of the services that take this frame, so messages of later releases end here.
+void Renewal::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
+                       node::Work& work) {
+    auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    if (auto* answer = message ? std::get_if<wire::TicketAnswer>(&*message) : nullptr;
+        answer != nullptr && exchange.is_ours())
+        return plan_ ? take(std::move(*answer)) : void();
+    const auto* shown = message ? std::get_if<wire::ShowTicket>(&*message) : nullptr;
+    if (shown != nullptr) take_visitors_ticket(from.id, shown->ticket);
+    work.tell(node::EndExchange{exchange, shown != nullptr ? node::EndCause::finished : node::EndCause::refused});
+}
+
+// If it is denied, the earlier grant stays until it expires.
+void Renewal::take_visitors_ticket(const base::EndpointId& peer, base::ByteView ticket) {
+    admission::Gatekeeper& gatekeeper = admission_.state().gatekeeper();
+    const admission::HolderEntry* holder = gatekeeper.holders().find({peer, admission::Use::visitor});
+    if (holder == nullptr || gatekeeper.peering(holder->mesh) == nullptr) return;
+    const admission::HolderEntry before = *holder;
+    (void)gatekeeper.judge({peer, admission::Use::visitor, before.type, ticket, before.mesh}, kernel_.now(), wall());
+}
+
+void Renewal::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
+    if (peer.standing == node::PeerRole::host) ++hosts_[peer.id];
+    if (peer.standing == node::PeerRole::member) hints_.clear();  // It has accepted the ticket.
+}
+
+void Renewal::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
+    const auto found = standing == node::PeerRole::host ? hosts_.find(peer) : hosts_.end();
+    if (found != hosts_.end() && --found->second == 0) hosts_.erase(found);
+}
+
+void Renewal::watch_issuers() {
+    if (plan_ && issuing_.present_issuers().empty()) {
+        if (!report_at_ && !has_reported_) report_at_ = kernel_.now() + kIssuerMissedAfter;
+        return;
+    }
+    report_at_.reset();
+    if (!std::exchange(has_reported_, false)) return;
+    report_(AdmissionNews{AdmissionEvent::issuer_back, {}, {}});
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,86 @@
+#pragma once
+
+// Gets this node's first ticket from an issuer, and each later one. A node whose ticket the authority has signed does
+// nothing here.
+//
+// Rules
+//  1. A ticket is renewed at a random time between a third and half of its life, as DHCP renews a lease at half (RFC
+//     2131, section 4.4.5). So every issuer may be away for half a life, less the error of the clocks.
+//  2. An issuer renews its own ticket. Others ask a random issuer in the directory, with a backoff from 1 s to a
+//     hundredth of the life, at most 10 minutes.
+//  3. A node without neighbours, or whose ticket has expired, dials the issuers that it knows or was told of, one at a
+//     time, at least every 30 s.
+//  4. The new ticket goes to members in a digest, and to the other meshes with which there is a session. No connection
+//     is closed.
+//  5. If no issuer was in the directory for kIssuerMissedAfter, that is reported.
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "services/admission/admission.hpp"
+#include "services/admission/issuing.hpp"
+
+namespace grapevine::services {
+
+class Renewal final : public node::Service {
+public:
+    static constexpr base::Duration kIssuerMissedAfter = std::chrono::seconds(10);  // Longer than a restart.
+
+    Renewal(const node::Context& context, node::Overlay& overlay, Admission& admission, Issuing& issuing,
+            ReportAdmission report);
+
+    // Why the last answer had no ticket that this node could take. Absent: it had one, or there was none.
+    [[nodiscard]] const std::optional<wire::TicketAnswer>& refusal() const { return refusal_; }
+
+private:
+    // Of the own ticket, if an issuer has signed it.
+    struct Plan {
+        base::Bytes ticket;
+        std::uint64_t due_unix_ms = 0;
+        std::uint64_t expires_unix_s = 0;
+        base::Duration backoff_max{};
+    };
+
+    void on_start() override { plan(); }
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
+    void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
+    void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
+    void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
+    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  node::Work& work) override;
+    void on_directory_changed(const directory::Effects&) override { watch_issuers(); }
+
+    [[nodiscard]] base::WallTime wall() const { return admission_.state().wall(kernel_.now()); }
+    void plan();
+    void look_after(base::Duration pause);
+    void look();
+    void ask();
+    void knock();
+    void take(wire::TicketAnswer answer);
+    void take_visitors_ticket(const base::EndpointId& peer, base::ByteView ticket);
+    void watch_issuers();
+
+    node::Kernel& kernel_;
+    node::Work& work_;
+    base::Rng& rng_;
+    node::Overlay& overlay_;
+    Admission& admission_;
+    Issuing& issuing_;
+    ReportAdmission report_;
+    std::optional<Plan> plan_;
+    // By whichever clock gets there first: the monotonic one may stand still while the machine sleeps.
+    base::TimePoint look_at_{};
+    base::WallTime look_at_wall_{};
+    base::Duration backoff_{};
+    std::size_t knocks_ = 0;
+    std::vector<wire::EndpointAddr> hints_;  // Issuers that a refusal has named.
+    std::optional<wire::TicketAnswer> refusal_;
+    std::map<base::EndpointId, std::size_t> hosts_;  // Sessions that this node has dialled to other meshes.
+    std::optional<base::TimePoint> report_at_;       // That no issuer is there.
+    bool has_reported_ = false;
+};
+
+}  // namespace grapevine::services

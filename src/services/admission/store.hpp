@@ -1,0 +1,65 @@
+#pragma once
+
+// One value of the admission services that outlasts a restart (node::AdmissionConfig::kept). In a data directory, it
+// is the file of its name. A value that cannot be written is reported, and tried again a minute later.
+
+#include <array>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "node/node_types.hpp"
+#include "services/admission/admission_events.hpp"
+
+namespace grapevine::services {
+
+inline constexpr std::string_view kCertificateStore = "issuer";
+inline constexpr std::string_view kInvitationsStore = "invitations";
+inline constexpr std::string_view kRosterStore = "members";
+inline constexpr std::string_view kRecordsStore = "records";
+inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore, kRecordsStore};
+
+using ReportAdmission = std::function<void(AdmissionReport)>;
+
+class StoredValue {
+public:
+    // `config` and `report` outlive this.
+    StoredValue(std::string_view name, const node::AdmissionConfig& config, const ReportAdmission& report)
+        : name_(name), config_(config), report_(report) {}
+
+    // What the former incarnation kept. Absent: nothing, or it is damaged, which is reported.
+    template <typename T>
+    std::optional<T> load(base::Result<T> (*decode)(base::ByteView)) {
+        const auto found = config_.kept.find(name_);
+        if (found == config_.kept.end()) return std::nullopt;
+        auto value = decode(found->second);
+        if (value) return std::move(*value);
+        tell("file '" + std::string(name_) + "' is damaged, and ignored: " + value.error().message);
+        return std::nullopt;
+    }
+
+    base::Status save(base::ByteView value, base::TimePoint now) {
+        const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
+        due_ = saved ? std::nullopt : std::optional(now + std::chrono::minutes(1));
+        if (!saved || has_failed_) tell(saved ? "" : saved.error().message);
+        return saved;
+    }
+    // The owner calls save() when is_due().
+    void save_by(base::TimePoint time) { due_ = base::earliest(due_, time); }
+    [[nodiscard]] bool is_due(base::TimePoint now) const { return due_ && *due_ <= now; }
+    [[nodiscard]] std::optional<base::TimePoint> due() const { return due_; }
+
+private:
+    void tell(std::string problem) {
+        has_failed_ = !problem.empty();
+        report_(AdmissionNews{AdmissionEvent::not_kept, {}, std::move(problem), std::string(name_)});
+    }
+
+    std::string_view name_;
+    const node::AdmissionConfig& config_;
+    const ReportAdmission& report_;
+    std::optional<base::TimePoint> due_;
+    bool has_failed_ = false;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,20 @@
+// The files of members, invitations and records: any bytes are decoded or refused, and what is decoded survives its
+// encoding.
+
+#include "admission/invitations.hpp"
+#include "admission/roster.hpp"
+#include "base/assert.hpp"
+#include "services/admission/record_exchange.hpp"
+
+using namespace grapevine;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    const base::ByteView input(data, size);
+    if (const auto roster = admission::Roster::decode(input))
+        GRAPEVINE_ASSERT(admission::Roster::decode(roster->encode()).has_value(), "a roster is read back");
+    if (const auto invitations = admission::decode_invitations(input))
+        GRAPEVINE_ASSERT(admission::decode_invitations(admission::encode_invitations(*invitations)) == invitations,
+                         "invitations are read back");
+    (void)services::decode_stored_records(input);
+    return 0;
+}

@@ -1,0 +1,65 @@
+#pragma once
+
+// What the holder of an admission ticket may be and do, and what an issuer may grant.
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+
+namespace grapevine::wire {
+
+// The type of the members that speak for their mesh among others.
+inline constexpr std::string_view kGatewayType = "gateway";
+inline constexpr std::size_t kTicketTypesMax = 8;
+inline constexpr std::uint64_t kExpiryMax = 253'402'300'799;  // The last second of the year 9999.
+
+enum class TopicRight : std::uint8_t { publish = 0, subscribe = 1, keep = 2 };
+inline constexpr TopicRight kTopicRights[] = {TopicRight::publish, TopicRight::subscribe, TopicRight::keep};
+std::string_view name(TopicRight right);
+
+struct TopicGrant {
+    TopicRight right = TopicRight::subscribe;
+    std::string pattern;  // topic_names.hpp
+    friend auto operator<=>(const TopicGrant&, const TopicGrant&) = default;
+};
+
+// In postcard: a list of types, and a list of grants (right u8, pattern). Both ascend strictly.
+struct Rights {
+    std::vector<std::string> types{};  // At most kTicketTypesMax. Empty: any.
+    std::vector<TopicGrant> topics{};  // At most kPatternsMax. Empty: none.
+    friend bool operator==(const Rights&, const Rights&) = default;
+};
+
+// Every right to every topic.
+std::vector<TopicGrant> all_topics();
+// Sorted, and each named once.
+Rights normalized(Rights rights);
+[[nodiscard]] bool grants(const std::vector<TopicGrant>& topics, TopicRight right, std::string_view pattern);
+// The errors name the field and the rule.
+base::Status check(const Rights& rights);
+base::Status check_within(const Rights& rights, const Rights& limit);
+base::Status check_expiry(std::uint64_t expires_unix_s);
+
+class Reader;
+class Writer;
+void write(Writer& out, const Rights& rights);
+// Does not check().
+Rights read_rights(Reader& in);
+
+// What an authority signed, itself or through an issuer, with its bytes as signed.
+template <typename T>
+struct Signed {
+    base::EndpointId authority;
+    T value;
+    base::Bytes envelope;
+    friend bool operator==(const Signed&, const Signed&) = default;
+};
+
+}  // namespace grapevine::wire

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""`grapevine init`, `invite` and `join`, on real processes: tokens good and bad, and what is kept and what is not."""
+
+import base64
+import signal
+import sys
+import time
+from pathlib import Path
+
+import cli_support as cli
+from join_support import LOOPBACK, Hosts, meet
+
+
+def afterwards_grapevine_node_is_enough(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        cli.wait_until(lambda: str(hub.data_dir / "home.authority") in hub.program.errors(), 10, "it says what to put away")
+        (hub.data_dir / "home.authority").unlink()
+        db = hosts.join(hub, "db", "--cpu-budget", "123")
+        names = hub.name, db.name
+        for host in (hub, db):
+            host.program.end(signal.SIGKILL)
+        meet(db.start("node"), hub.start("node"))
+        assert (hub.name, db.name) == names
+        assert {row["key"]: row["value"] for row in db.ask("config")["settings"]}["cpu_budget_millicores"] == ["123"]
+        assert hub.say("request", "home.db", "hello") == "hello"
+        db.say("pub", "acme/orders", "one")
+        assert hub.say("sub", "acme/**", "--from", "start", "--count", "1") == "one"
+        assert hub.issues() == db.issues() == {}
+
+
+def each_bad_token_has_its_sentence_and_code(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        used, withdrawn, short_lived = (hub.ask("invite", "--for", life) for life in ("1h", "1h", "1s"))
+        hosts.new().start("join", used["token"], *LOOPBACK)
+        hub.say("invites", "--withdraw", withdrawn["id"][:8])
+        good = hub.say("invite")
+        cli.wait_until(lambda: time.time() > short_lived["expires_unix_s"], 5, "the token expires")
+        mistyped = good[:150] + ("b" if good[150] == "a" else "a") + good[151:]
+        host = hosts.new()
+        for token, wanted, words in ((good[:-9], 10, "cut short: 9 characters"), (mistyped, 11, "mistyped"), ("x" + good, 11, "must begin"),
+                                     (used["token"], 12, "used up"), (short_lived["token"], 13, "has expired"),
+                                     (withdrawn["token"], 14, "was withdrawn")):
+            code, out, err = host.run("join", token, *LOOPBACK)
+            assert (code, out) == (wanted, "") and words in err and err.count("\n") == 1, (wanted, code, err)
+            assert good[20:40] not in err and not host.files() and not host.data_dir.exists(), (err, host.files())
+        assert sorted(row["state"] for row in hub.ask("invites")["invites"]) == ["open", "used up", "withdrawn"]
+
+        hub.program.end()
+        code, _, err = host.run("join", good, "--join-timeout", "1s", *LOOPBACK)
+        assert code == 124 and "same token again" in err, (code, err)
+        hub.start("node")
+        meet(hub, host.start("join", good, *LOOPBACK))
+
+
+def where_a_node_lives_nothing_changes(home):
+    with Hosts(home) as hosts:
+        hub, stranger = hosts.init(), hosts.init()
+        token = hub.say("invite")
+        host = hosts.new().start("join", token, *LOOPBACK)
+        name = host.name
+        assert host.program.end() == 0
+        lock = host.data_dir / "lock"
+        before = {**host.files(), lock: None}
+        for words in (("init", "other"), ("join", hub.say("invite")), ("join", stranger.say("invite"))):
+            code, _, err = host.run(*words, *LOOPBACK)
+            assert code == 1 and "lives there already" in err and {**host.files(), lock: None} == before, (words[0], code, err)
+        hub.program.end()
+        assert host.start("join", token).name == name, "the same join starts it, also without its issuer"
+
+
+def an_init_that_fails_leaves_nothing(home):
+    with Hosts(home) as hosts:
+        taken, host = hosts.init().ask("status")["addrs"][0], hosts.new()
+        assert host.run("init", "home", "--bind", taken)[0] == 1
+        assert not host.data_dir.exists(), host.files()
+        host.start("init", "home", *LOOPBACK)
+
+
+def a_token_comes_from_anywhere_and_shows_nowhere(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", "--log", "trace")
+        token = hub.say("invite", "--uses", "5")
+        (home / "token").write_text(token + "\n")
+        (home / "config.toml").write_text(f'token = "{token}"\n')
+        more = *LOOPBACK, "--log", "trace"
+        joined = [hosts.new().start("join", token, *more), hosts.new().start("join", home / "token", *more),
+                  hosts.new().start("join", *more, env={"MESH_TOKEN": token}), hosts.new().start("node", f"--token={token}", *more),
+                  hosts.new().start("serve", "--exec", "env", "--config", home / "config.toml", *more)]
+        meet(hub, *joined)
+        digits = token.removeprefix("gvinvite")
+        secret = base64.b32decode(digits[:32].upper())[4:]
+        authority = (hub.data_dir / "home.authority").read_text().split()[-1]
+        (hub.data_dir / "home.authority").unlink()
+        for host in (hub, *joined):
+            process = Path(f"/proc/{host.program.proc.pid}")
+            shown = [(process / "cmdline").read_bytes(), (process / "environ").read_bytes(), host.program.errors().encode(),
+                     *host.files().values(), host.run("config", "--token", token)[1].encode()]
+            shown += [host.run(command, "--json")[1].encode() for command in ("status", "health", "members", "invites", "ledger", "ls")]
+            for hidden in (digits[8:32].encode(), secret, secret.hex().encode(), authority.encode()):
+                assert not any(hidden in text for text in shown), (host.name, hidden)
+        (home / "token").unlink()
+        joined[1].program.end()
+        joined[1].start("join", home / "token")
+
+
+def an_ephemeral_node_is_forgotten(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        job, lasting = hosts.join(hub, "job", "--ephemeral"), hosts.join(hub, "laptop")
+        assert hub.members()[job.id]["is_ephemeral"]
+        assert job.program.end() == lasting.program.end() == 0
+        cli.wait_until(lambda: {row["type"]: row["state"] for row in hub.members().values()} == {"hub": "present", "laptop": "away"},
+                       10, "the job is forgotten, and the laptop is not")
+        assert not job.files(), job.files()
+
+
+def an_open_mesh_says_once_what_that_means(home):
+    with Hosts(home) as hosts:
+        for words, times in ((("node", "--mesh", "m", "--type", "t"), 1), (("node", "--mesh", "m", "--type", "t", *LOOPBACK), 0), (("init", "m"), 0)):
+            host = hosts.new().start(*words)
+            host.program.end()
+            assert host.program.errors().count("anybody who reaches") == times, host.program.errors()
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([afterwards_grapevine_node_is_enough, each_bad_token_has_its_sentence_and_code, where_a_node_lives_nothing_changes,
+                       an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, an_ephemeral_node_is_forgotten,
+                       an_open_mesh_says_once_what_that_means]))

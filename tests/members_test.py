@@ -1,0 +1,114 @@
+#!/usr/bin/env python3
+"""A closed mesh with issuers over time, on real processes: renewal, removal, a stolen issuer, and a peered mesh."""
+
+import json
+import signal
+import sys
+import time
+
+import cli_support as cli
+import forward_support as forward
+from join_support import Hosts, meet
+
+SHORT = "--ticket-life", f"{8 * cli.SLOW}s"
+
+
+def expiry(host):
+    return host.members()[host.id]["expires_unix_s"]
+
+
+def outlive_tickets(*hosts):
+    end = max(map(expiry, hosts))
+    cli.wait_until(lambda: time.time() > end + 2, 20, "the present tickets have ended", look_ms=200)
+
+
+def tunnel(client, name, backend):
+    """An open connection through a forwarded port: both of its ends."""
+    port = forward.free_address()
+    client.say("forward", port, name)
+    return backend.pair(port)
+
+
+def no_connection_notices_a_renewal(home):
+    with Hosts(home) as hosts:
+        hub, office = (hosts.init(mesh, "--type", "gateway", *SHORT) for mesh in ("home", "office"))
+        backend = forward.Backend()
+        db = hosts.join(hub, "db", "--expose", f"pg={backend.address}", "--allow", "pg=home.laptop", "--allow", "pg=office.app")
+        laptop, app = hosts.join(hub, "laptop"), hosts.join(office, "app")
+        hub.say("peer", office.say("peers", "--card"), "--visit", "app", "--subscribe", "shared/**")
+        office.say("peer", hub.say("peers", "--card"), "--publish", "shared/**")
+        meet(db, laptop)
+        cli.wait_until(lambda: app.run("request", "home.db", "hello")[0] == 0, 30, "the app may visit")
+        code, _, err = laptop.run("request", "office.app", "hello")
+        assert code == 5, (code, err)
+        ends = [tunnel(client, "home.db/pg", backend) for client in (laptop, app)]
+        db.say("pub", "private/x", "secret")
+        with cli.Program(app.home, "sub", "shared/**", "--from", "start") as subscriber:
+            for word in ("before", "after"):
+                db.say("pub", "shared/x", word)
+                assert subscriber.line(30) == word
+                for client, server in ends:
+                    assert forward.carries(client, server)
+                if word == "before":
+                    outlive_tickets(db, laptop, app)
+        assert "secret" not in app.run("sub", "private/**", "--from", "start", "--until-caught-up")[1]
+        for host in (hub, office, db, laptop, app):
+            assert "put out" not in host.program.errors(), host.program.errors()
+
+        office.say("remove", "office.app")
+        ends[1][0].settimeout(10 * cli.SLOW)
+        assert forward.is_reset(ends[1][0]), "a node that its own mesh has removed is no visitor either"
+
+
+def a_laptop_that_slept_is_back_unless_it_was_removed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", *SHORT)
+        frozen, off, stolen = (hosts.join(hub, kind) for kind in ("frozen", "off", "stolen"))
+        frozen.program.proc.send_signal(signal.SIGSTOP)
+        for host in (off, stolen):
+            host.program.end()
+        assert hub.say("remove", "home.stolen") == f"removed {stolen.name}"
+        outlive_tickets(hub)
+        frozen.program.proc.send_signal(signal.SIGCONT)
+        stolen.start("node")
+        meet(hub, frozen, off.start("node"), seconds=40)
+        cli.wait_until(lambda: {*frozen.issues(), *off.issues()} <= {"loop_lag"}, 10, "no issue is left but that of SIGSTOP")
+        cli.wait_until(lambda: "expelled" in stolen.issues(), 10, "it knows that it was removed")
+        assert stolen.id not in hub.known() and hub.members()[stolen.id]["state"] == "removed"
+        audit = [json.loads(line) for line in (off.data_dir / "audit.log").read_text().splitlines()]
+        assert [(row["what"], row["detail"]["text"][-6:]) for row in audit] in ([("remove", stolen.id[:6])], [("remove", stolen.id[4:10])]), audit
+        name = stolen.name
+        stolen.program.end()
+        meet(hub, stolen.start("join", hub.say("invite", "--type", "stolen")))
+        assert stolen.name == name
+
+
+def the_only_issuer_is_stolen(home):
+    with Hosts(home) as hosts:
+        authority = home / "safe" / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        desk, db, gone = (hosts.join(hub, kind) for kind in ("desk", "db", "gone"))
+        meet(desk, db, gone)
+        hub.say("remove", gone.name)
+        cli.wait_until(lambda: gone.id not in desk.known(), 5, "the removal is known")
+        theft = int(time.time()) + 1
+        cli.wait_until(lambda: time.time() > theft, 3, "a later second")
+        thief = hosts.join(hub, "thief")
+        meet(desk, thief)
+        assert desk.run("remove", thief.name)[0] == desk.run("invite")[0] == hub.run("remove", hub.name)[0] == 5
+        words = "remove", hub.name, "--authority", authority
+        assert desk.run(*words)[0] == 2, "it must be said since when"
+        words += "--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(theft))
+        assert desk.ask(*words, "--dry-run")["removed"] == [hub.name, thief.name] and thief.id in desk.known()
+        desk.say(*words)
+        cli.wait_until(lambda: db.known() == desk.known() == {db.id, desk.id}, 10, "only the honest ones are left")
+        assert db.members()[gone.id]["state"] == "removed", "what it decided before the theft stands"
+        cli.wait_until(lambda: "runs on until" in db.issues().get("no_issuer", ""), 20, "health says how long that will do")
+        db.say("mesh", "delegate", desk.say("mesh", "delegate", "--authority", authority, "--id", db.id, "--types", "db,job"))
+        cli.wait_until(lambda: "no_issuer" not in {**db.issues(), **desk.issues()}, 10, "there is an issuer again")
+        assert db.run("invite", "--type", "desk")[0] == 5
+        meet(desk, hosts.join(db, "job"))
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen]))
