@@ -11,10 +11,11 @@ using namespace std::chrono_literals;
 class Issuers : public ClosedMeshTest {
 protected:
     void revoke(std::size_t issuer, std::size_t through, const std::vector<std::size_t>& kept) {
-        std::vector<base::EndpointId> ids;
+        std::vector<wire::AdmissionTicket> tickets;
         for (const std::size_t node : kept)
-            ids.push_back(id(node));
-        const auto signed_records = admission::revoke_issuer(w.authority_of(hub), "home", id(issuer), ids, {});
+            tickets.push_back(ticket(node));
+        const auto signed_records = admission::revoke_issuer(
+            w.authority_of(hub), ticket(issuer).issuance->certificate.value, tickets, {}, w.wall());
         for (const wire::SignedRecord& record : *signed_records)
             ASSERT_TRUE(w.on(through, [&](auto& all, auto now) { return all.records.publish(record.envelope, now); }));
     }
@@ -180,6 +181,25 @@ TEST_F(Issuers, WhomAThiefHasRemovedIsBackOnceTheIssuerIsRevoked) {
     revoke(stolen, hub, {});
     EXPECT_TRUE(meet(one, other, 120s));
     EXPECT_FALSE(w.services(one).admission.state().gatekeeper().has_lost_own());
+}
+
+TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
+    const std::size_t leaked = second_issuer(), early = member(hub);
+    const base::EndpointId next = w.machine(w.init("home", "unused", w.usual_limits())).authority;
+    for (const std::size_t node : {hub, leaked, early})
+        ASSERT_TRUE(w.on(node, [&](auto& all, auto now) { return all.admission.trust(next, now); }));
+    w.run_for(kSoon);
+    w.machine(hub).authority = next;
+    w.delegate(hub, w.usual_limits());
+    w.run_for(kSoon);
+    const std::size_t late = member(leaked);
+    ASSERT_TRUE(w.on(late, [&](auto& all, auto now) { return all.admission.trust(next, now); }));
+    ASSERT_TRUE(meet(late, hub, 60s));
+    w.crash(leaked);
+    w.run_for(10s);
+    renew_all();
+    EXPECT_EQ(wire::read_ticket(w.machine(early).ticket)->authority, next);
+    EXPECT_NE(wire::read_ticket(w.machine(late).ticket)->authority, next);
 }
 
 TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {

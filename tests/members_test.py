@@ -96,19 +96,39 @@ def the_only_issuer_is_stolen(home):
         thief = hosts.join(hub, "thief")
         meet(desk, thief)
         assert desk.run("remove", thief.name)[0] == desk.run("invite")[0] == hub.run("remove", hub.name)[0] == 5
+        hub.say("remove", gone.name)
+        hub.say("remove", desk.name)
+        cli.wait_until(lambda: "expelled" in desk.issues() and desk.id not in db.known(), 10, "the thief has shut desk out")
         words = "remove", hub.name, "--authority", authority
         assert desk.run(*words)[0] == 2, "it must be said since when"
         words += "--since", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(theft))
-        assert desk.ask(*words, "--dry-run")["removed"] == [hub.name, thief.name] and thief.id in desk.known()
+        assert desk.run(*words)[0] == 5, "nobody would listen to it"
+        desk.say("mesh", "delegate", "--authority", authority)
+        assert desk.ask(*words, "--dry-run")["removed"] == [hub.name, thief.name] and thief.id in db.known()
         desk.say(*words)
-        cli.wait_until(lambda: db.known() == desk.known() == {db.id, desk.id}, 10, "only the honest ones are left")
+        cli.wait_until(lambda: db.known() == desk.known() == {db.id, desk.id}, 60, "only the honest ones are left")
+        assert "expelled" not in desk.issues()
         assert db.members()[gone.id]["state"] == "removed", "what it decided before the theft stands"
+        certificate = desk.say("mesh", "delegate", "--authority", authority, "--id", db.id, "--types", "db,job")
+        assert desk.program.end() == 0
         cli.wait_until(lambda: "runs on until" in db.issues().get("no_issuer", ""), 20, "health says how long that will do")
-        db.say("mesh", "delegate", desk.say("mesh", "delegate", "--authority", authority, "--id", db.id, "--types", "db,job"))
-        cli.wait_until(lambda: "no_issuer" not in {**db.issues(), **desk.issues()}, 10, "there is an issuer again")
+        db.say("mesh", "delegate", certificate)
+        cli.wait_until(lambda: "no_issuer" not in db.issues(), 10, "there is an issuer again")
         assert db.run("invite", "--type", "desk")[0] == 5
-        meet(desk, hosts.join(db, "job"))
+        hosts.join(db, "job")
+
+
+def the_same_token_admits_a_node_again_whose_ticket_has_lapsed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", *SHORT)
+        words = "join", hub.say("invite", "--ephemeral"), "--bind", "127.0.0.1:0"
+        job = hosts.new().start(*words)
+        end = expiry(job)
+        assert job.program.end() == 0
+        cli.wait_until(lambda: time.time() > end + 4 * cli.SLOW, 20, "its ticket has ended", look_ms=200)
+        meet(hub, job.start(*words))
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen]))
+    sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
+                       the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))

@@ -99,6 +99,8 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
     as_invited.issuance->admitted_unix_ms = state.made_unix_ms;
+    if (records.is_revoked(ticket->authority, peer))
+        return {Verdict::failed, "this node's key is that of a revoked issuer; join with a new data directory"};
     if (records.voiding(ticket->authority, as_invited) != nullptr) return {Verdict::removed};
     if (is_repeated) return answer_with(ticket);
     ++state.used;
@@ -162,20 +164,24 @@ std::optional<wire::SignedRecord> Issuer::prolonged(const wire::SignedRecord& re
     return again ? std::optional(std::move(*again)) : std::nullopt;
 }
 
-base::Result<std::vector<wire::SignedRecord>> revoke_issuer(const base::SecretKey& authority, const std::string& mesh,
-                                                            const base::EndpointId& issuer,
-                                                            std::vector<base::EndpointId> kept,
-                                                            std::vector<wire::MeshRecord> trusted) {
+base::Result<std::vector<wire::SignedRecord>> revoke_issuer(const base::SecretKey& authority,
+                                                            const wire::IssuerCertificate& stolen,
+                                                            const std::vector<wire::AdmissionTicket>& tickets,
+                                                            std::vector<wire::MeshRecord> trusted,
+                                                            base::WallTime wall) {
+    std::vector<wire::KeptNode> kept;
+    for (const wire::AdmissionTicket& ticket : tickets)
+        if (ticket.node != stolen.issuer) kept.push_back(wire::kept_as(ticket));
     std::ranges::sort(kept);
-    kept.erase(std::unique(kept.begin(), kept.end()), kept.end());
-    std::erase(kept, issuer);
+    kept.erase(std::ranges::unique(kept, {}, &wire::KeptNode::node).begin(), kept.end());
+    const std::uint64_t expiry_max = wall.unix_ms / 1000 + stolen.ticket_life_s + wire::kClockSkewMaxS;
     for (std::size_t begin = 0; begin == 0 || begin < kept.size(); begin += wire::kKeptNodesMax) {
         const std::size_t end = std::min(begin + wire::kKeptNodesMax, kept.size());
-        wire::IssuerRevocation page{issuer, {}, {}, {kept.data() + begin, kept.data() + end}};
-        if (begin > 0) page.first = successor(kept[begin - 1]);
+        wire::IssuerRevocation page{stolen.issuer, expiry_max, {}, {}, {kept.data() + begin, kept.data() + end}};
+        if (begin > 0) page.first = successor(kept[begin - 1].node);
         page.last.bytes.fill(0xff);
-        if (end < kept.size()) page.last = kept[end - 1];
-        trusted.push_back({mesh, wire::kExpiryMax, std::nullopt, std::move(page)});
+        if (end < kept.size()) page.last = kept[end - 1].node;
+        trusted.push_back({stolen.mesh, wire::kExpiryMax, std::nullopt, std::move(page)});
     }
     std::vector<wire::SignedRecord> records;
     for (wire::MeshRecord& record : trusted) {

@@ -68,12 +68,12 @@ private:
     const wire::SignedCertificate& certificate_;
 };
 
-// What the authority signs to revoke a stolen issuer. Of the nodes that it has admitted, those in `kept` stay.
-// `trusted` are the issuer's records from before the theft, which the authority signs again. They come first, so that
-// none lapses in between.
-base::Result<std::vector<wire::SignedRecord>> revoke_issuer(const base::SecretKey& authority, const std::string& mesh,
-                                                            const base::EndpointId& issuer,
-                                                            std::vector<base::EndpointId> kept,
-                                                            std::vector<wire::MeshRecord> trusted);
+// What the authority signs to revoke a stolen issuer. The nodes of the tickets in `kept` stay, with the rights that
+// these give. `trusted` are the issuer's records from before the theft, which the authority signs again. They come
+// first, so that none lapses in between.
+base::Result<std::vector<wire::SignedRecord>> revoke_issuer(const base::SecretKey& authority,
+                                                            const wire::IssuerCertificate& stolen,
+                                                            const std::vector<wire::AdmissionTicket>& kept,
+                                                            std::vector<wire::MeshRecord> trusted, base::WallTime wall);
 
 }  // namespace grapevine::admission

@@ -1,6 +1,7 @@
 #include "admission/records.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 #include "admission/calendar.hpp"
 #include "base/blake3.hpp"
@@ -15,14 +16,11 @@ std::uint64_t record_id(base::ByteView envelope) {
     return wire::first_eight(base::blake3(envelope));
 }
 
-// Of two records with one key, the greater stays. The id settles a tie, alike on all nodes.
-auto record_rank(const KeptRecord& kept) {
-    const auto* removal = std::get_if<wire::Removal>(&kept.record.value.content);
-    const auto* peering = std::get_if<wire::Peering>(&kept.record.value.content);
-    const std::uint64_t time = removal != nullptr   ? removal->admitted_until_unix_ms
-                               : peering != nullptr ? peering->changed_unix_ms
-                                                    : 0;
-    return std::tuple(time, kept.record.value.expires_unix_s, !kept.record.value.certificate, kept.id);
+// Of two peerings with one mesh, the greater stays. The id settles a tie, alike on all nodes.
+auto peering_rank(const KeptRecord& kept) {
+    const wire::MeshRecord& record = kept.record.value;
+    return std::tuple(std::get<wire::Peering>(record.content).changed_unix_ms, record.expires_unix_s,
+                      !record.certificate, kept.id);
 }
 
 const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
@@ -39,15 +37,17 @@ bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& 
 bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::AdmissionTicket& ticket) {
     if (ticket.node == revocation.issuer) return true;
     if (ticket.node < revocation.first || revocation.last < ticket.node) return false;
-    return wire::rests_on(ticket, revocation.issuer) && !std::ranges::binary_search(revocation.kept, ticket.node);
+    if (!wire::rests_on(ticket, revocation.issuer)) return false;
+    if (*ticket.issuer() == revocation.issuer && ticket.expires_unix_s > revocation.expiry_max_unix_s) return true;
+    return !std::ranges::binary_search(revocation.kept, wire::kept_as(ticket));
 }
 
 }  // namespace
 
 template <typename Table>
 bool Records::put(Table& table, typename Table::key_type key, KeptRecord kept) {
-    if (const auto known = table.find(key); known != table.end()) {
-        if (record_rank(kept) <= record_rank(known->second)) return false;
+    if (const auto known = table.find(key); known != table.end()) {  // The other keys contain the id.
+        if (peering_rank(kept) <= peering_rank(known->second)) return false;
         if (kept.record.value.content == known->second.record.value.content) kept.learned = known->second.learned;
         forget(known->second);
     }
@@ -76,10 +76,9 @@ base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learne
     if (const auto count = of_signer_.find(signer); count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
         return base::fail(base::ErrorCode::exhausted, "record: its signer has 16,384 that have not expired");
     const auto content = record.value.content;
-    const wire::Sponsors sponsors = record.value.sponsors;
     KeptRecord kept{std::move(record), id, learned};
     if (const auto* removal = std::get_if<wire::Removal>(&content))
-        return put(removals_, {removal->node, authority, signer, sponsors}, std::move(kept));
+        return put(removals_, {removal->node, id}, std::move(kept));
     if (const auto* peering = std::get_if<wire::Peering>(&content)) {
         if (peerings_.size() >= kPeeringsMax && !peerings_.contains(peering->mesh))
             return base::fail(base::ErrorCode::exhausted, "record: there are 256 peerings");
@@ -117,8 +116,7 @@ void Records::keep_if(const std::function<bool(const wire::SignedRecord&)>& keep
 
 std::vector<const KeptRecord*> Records::removals_of(const Id& node) const {
     std::vector<const KeptRecord*> found;
-    for (auto it = removals_.lower_bound({node, {}, {}, {}}); it != removals_.end() && std::get<0>(it->first) == node;
-         ++it)
+    for (auto it = removals_.lower_bound({node, 0}); it != removals_.end() && it->first.first == node; ++it)
         found.push_back(&it->second);
     return found;
 }

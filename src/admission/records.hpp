@@ -6,9 +6,9 @@
 // Rules
 //  1. A removal voids the tickets of its node that were first granted until its time. An issuer removes only nodes
 //     whose types it may grant, and never another issuer. So a stolen issuer cannot expel those who can revoke it.
-//  2. Of one signer's removals of one node, the latest stays. Each signer has its own, so none can shorten another's.
+//  2. No removal replaces another. So a thief cannot shorten one, not even one of the issuer that was stolen.
 //  3. Records that rest on a revoked issuer are dropped and refused. Its own tickets are void, and so are those
-//     that rest on it, unless the revocation keeps their node.
+//     that rest on it, unless the revocation keeps their node as it was admitted.
 //  4. Of the peerings with one mesh, the one that was changed last stays.
 //  5. A record is dropped when it expires. A removal expires when no ticket that it voids can be renewed any more, so
 //     the table follows the rate of removals and not their total.
@@ -21,7 +21,7 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/result.hpp"
@@ -67,7 +67,7 @@ public:
 
 private:
     using Id = base::EndpointId;
-    using RemovalKey = std::tuple<Id, Id, Id, wire::Sponsors>;  // Node, authority, signer.
+    using RemovalKey = std::pair<Id, std::uint64_t>;  // The node, and the record's id.
 
     template <typename Table>
     bool put(Table& table, typename Table::key_type key, KeptRecord kept);

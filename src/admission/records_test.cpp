@@ -74,14 +74,11 @@ TEST(Records, AnIssuerRemovesNeitherAnIssuerNorATypeThatItMayNotGrant) {
 
 TEST(Records, EachPageOfARevocationKeepsItsNodesByItself) {
     const TestIssuer stolen(100);
-    std::vector<base::EndpointId> kept;
     std::vector<wire::AdmissionTicket> tickets;
-    for (std::uint8_t n = 0; n < 250; ++n) {
-        kept.push_back({{n, 1}});
-        tickets.push_back(stolen.admit(kept.back()));
-    }
-    const auto pages = *revoke_issuer(testing::authority(), "mesh1", stolen.key.id(), kept, {});
-    ASSERT_EQ(pages.size(), 3U);
+    for (std::uint8_t n = 0; n < 250; ++n)
+        tickets.push_back(stolen.admit({{n, 1}}));
+    const auto pages = *revoke_issuer(testing::authority(), stolen.certificate.value, tickets, {}, testing::wall(0s));
+    ASSERT_EQ(pages.size(), 4U);
     for (const wire::SignedRecord& page : pages) {
         const Records records = records_with({page});
         EXPECT_TRUE(std::ranges::none_of(tickets, [&](const auto& ticket) { return is_void(records, ticket); }));
@@ -89,6 +86,31 @@ TEST(Records, EachPageOfARevocationKeepsItsNodesByItself) {
     const Records records = records_with(pages);
     for (unsigned n = 0; n < 256; ++n)
         EXPECT_TRUE(is_void(records, stolen.admit({{static_cast<std::uint8_t>(n), 1, 1}}))) << n;
+}
+
+TEST(Records, AThiefGivesAKeptNodeNeitherOtherRightsNorMoreTime) {
+    const TestIssuer stolen(100), honest(101);
+    const wire::AdmissionTicket kept = stolen.admit(testing::id(1), "guest");
+    const Records records =
+        records_with(*revoke_issuer(testing::authority(), stolen.certificate.value, {kept}, {}, testing::wall(1h)));
+    const auto renewed = [&](const TestIssuer& by) {
+        return wire::read_ticket(by.it().renew(kept, testing::wall(72h)).evidence)->value;
+    };
+    EXPECT_FALSE(is_void(records, kept));
+    EXPECT_FALSE(is_void(records, renewed(honest)));
+    EXPECT_TRUE(is_void(records, renewed(stolen)));
+    EXPECT_TRUE(is_void(records, stolen.admit(testing::id(1), "admin")));
+    EXPECT_TRUE(is_void(records, stolen.admit(testing::id(1), "guest", 1s)));
+}
+
+TEST(Records, AThiefCannotShortenWhatTheIssuerHadRemoved) {
+    const TestIssuer stolen(100);
+    const wire::SignedRecord honest = stolen.remove(testing::id(1));
+    wire::MeshRecord shorter = stolen.remove(testing::id(1), 2s).value;
+    shorter.expires_unix_s = testing::kStartS + 10;
+    Records records = records_with({honest, *wire::sign_record(stolen.key, shorter)});
+    records.expire(testing::wall(1h));
+    EXPECT_TRUE(records.has(honest.envelope));
 }
 
 TEST(Records, TheOrderOfArrivalDoesNotMatterAndWhatRestsOnAThiefGoes) {
@@ -104,12 +126,13 @@ TEST(Records, TheOrderOfArrivalDoesNotMatterAndWhatRestsOnAThiefGoes) {
                                         *honest.it().prolonged(stolen.remove(testing::id(2)), testing::wall(48h)),
                                         peering(honest, 1),
                                         peering(honest, 2)};
-    const auto revocation = revoke_issuer(testing::authority(), "mesh1", stolen.key.id(), {}, {before.value});
+    const auto revocation =
+        revoke_issuer(testing::authority(), stolen.certificate.value, {}, {before.value}, testing::wall(0s));
     all.insert(all.end(), revocation->begin(), revocation->end());
     base::Rng rng(1);
     for (int turn = 0; turn < 50; ++turn, rng.shuffle(all)) {
         const Records records = records_with(all);
-        EXPECT_EQ(records.size(), 4U);
+        EXPECT_EQ(records.size(), 5U);
         EXPECT_TRUE(is_void(records, honest.admit(testing::id(1), "db", 2s)));
         EXPECT_FALSE(is_void(records, honest.admit(testing::id(2)))) << "the thief's removal, also as prolonged";
         EXPECT_TRUE(is_void(records, honest.admit(testing::id(3)))) << "from before the theft";
@@ -137,12 +160,20 @@ TEST(Issuer, SignsNothingWithAClockFromBeforeItsCertificateOrAfterIt) {
               issuer.certificate.value.expires_unix_s);
 }
 
+TEST(Roster, ANodeThatIsAdmittedAnewIsANewcomer) {
+    const TestIssuer issuer(100);
+    Roster roster;
+    for (const auto& [type, at] : {std::pair("guest", 0h), std::pair("admin", 1h)})
+        roster.note(wire::sign_ticket(issuer.key, issuer.admit(testing::id(1), type)), type, {}, testing::wall(at));
+    EXPECT_EQ(roster.find(testing::id(1))->first_seen_unix_s, testing::kStartS + 3600);
+}
+
 TEST(Roster, OutlastsARestartAndForgetsWhoCannotReturn) {
     const TestIssuer issuer(100);
     Roster roster;
     const auto note = [&](base::Duration at) {
-        return roster.note(wire::sign_ticket(issuer.key, issuer.admit(testing::id(1), "db", at)), "db", {},
-                           testing::wall(at));
+        const auto renewed = issuer.it().renew(issuer.admit(testing::id(1)), testing::wall(at));
+        return roster.note(*wire::read_ticket(renewed.evidence), "db", {}, testing::wall(at));
     };
     EXPECT_EQ(note(0s), Roster::Change::changed);
     EXPECT_EQ(note(24h), Roster::Change::refreshed);

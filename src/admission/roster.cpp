@@ -4,6 +4,7 @@
 
 #include "admission/calendar.hpp"
 #include "wire/addr_codec.hpp"
+#include "wire/mesh_record.hpp"
 #include "wire/revoked_nodes.hpp"
 #include "wire/strict_envelope.hpp"
 
@@ -20,10 +21,9 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
 }
 
-bool is_newer(const wire::AdmissionTicket& ticket, base::ByteView than) {
-    const auto known = wire::read_ticket(than);
+bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than) {
     const auto rank = [](const auto& one) { return std::pair(wire::admitted_unix_ms(one), wire::signed_at(one)); };
-    return !known || rank(ticket) >= rank(known->value);
+    return rank(ticket) >= rank(than);
 }
 
 }  // namespace
@@ -44,9 +44,18 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
     const std::vector<wire::TransportAddr> before = entry.addrs;
     entry.last_seen_unix_s = now_s;
     entry.type = type;
-    if (entry.ticket != ticket.envelope && is_newer(ticket.value, entry.ticket)) set_ticket(entry, ticket);
+    bool is_admitted_anew = is_new;
+    if (entry.ticket != ticket.envelope) {
+        const auto known = wire::read_ticket(entry.ticket);
+        if (!known || is_newer(ticket.value, known->value)) {
+            set_ticket(entry, ticket);
+            is_admitted_anew = !known || (ticket.value.issuance && !entry.is_issuer &&
+                                          wire::kept_as(ticket.value) != wire::kept_as(known->value));
+        }
+    }
+    if (is_admitted_anew) entry.first_seen_unix_s = now_s;
     if (!entry.is_issuer || !addrs.empty()) entry.addrs = entry.is_issuer ? addrs : std::vector<wire::TransportAddr>();
-    return (is_new && !entry.is_ephemeral) || entry.addrs != before ? Change::changed : Change::refreshed;
+    return (is_admitted_anew && !entry.is_ephemeral) || entry.addrs != before ? Change::changed : Change::refreshed;
 }
 
 Roster::Change Roster::note_gone(const base::EndpointId& node, base::WallTime wall) {

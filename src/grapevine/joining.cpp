@@ -167,8 +167,9 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
     if (!key) return join_fails(key.error());
     if (kept) draft->keep();
-    if (is_this_token) return Joined{Joined::When::with_this_token, std::move(*options), *key};
-    if (kept && !is_shut_out(path, *kept)) return Joined{Joined::When::with_another_token, std::move(*options), *key};
+    if (kept && !is_shut_out(path, *kept))
+        return Joined{is_this_token ? Joined::When::with_this_token : Joined::When::with_another_token,
+                      std::move(*options), *key};
     const auto ticket = Applicant().run(*options, token, *key);
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
     draft.reset();  // While the directory is locked.
@@ -214,10 +215,11 @@ bool is_inhabited(const fs::path& data_dir) {
 
 base::Error lives_there(const fs::path& data_dir) {
     const auto ticket = io::read_ticket_file(data_dir / kTicketFile);
-    return {base::ErrorCode::busy, io::file_subject("data directory", data_dir) + ": a node" +
-                                       (ticket ? " of mesh " + ticket->value.mesh : "") +
-                                       " lives there already, so nothing was changed; 'grapevine node' starts it, and "
-                                       "--data-dir makes room for another"};
+    return {base::ErrorCode::busy,
+            io::file_subject("data directory", data_dir) + ": a node" +
+                (ticket ? " of mesh " + ticket->value.mesh : "") +
+                " lives there already, so nothing was changed; 'grapevine node' starts it, and "
+                "learns whether it was removed. For another node, use --data-dir, or delete this one"};
 }
 
 DataDirDraft::DataDirDraft(fs::path path) : path_(std::move(path)), before_(entries_of(path_)) {

@@ -295,7 +295,12 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
     if (!joined) return exit_code_of(joined.error());
     if (joined->when == Joined::When::with_another_token && other_token == OtherToken::refuse)
         return cli::fail_with(lives_there(*data_dir));
-    if (joined->when != Joined::When::now && is_kept) return run_plain(preset, parsed);
+    if (joined->when != Joined::When::now && is_kept) {
+        if (other_token == OtherToken::refuse)
+            cli::complain("this node has joined before, so options count only for this run; to keep one, edit '" +
+                          (*data_dir / cli::kKeptSettingsFile).string() + "'");
+        return run_plain(preset, parsed);
+    }
     parsed.values["--mesh"] = {joined->options.mesh};
     parsed.values["--type"] = {joined->options.type};
     parsed.values["--authority"] = {joined->options.authority};

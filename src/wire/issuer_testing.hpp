@@ -52,7 +52,8 @@ inline std::vector<SignedRecord> sample_records() {
                          {"home",
                           kExpiryMax,
                           {},
-                          IssuerRevocation{key_of(100).id(), {}, filled<base::EndpointId>(0xff), {key_of(2).id()}}}),
+                          IssuerRevocation{
+                              key_of(100).id(), expires, {}, filled<base::EndpointId>(0xff), {{key_of(2).id(), {7}}}}}),
             *sign_record(key_of(100),
                          {"home", expires, sample_certificate(),
                           Peering{"office", 5, key_of(201).id(), {{"app"}, all_topics()}, {sample_issuer_addr()}}})};

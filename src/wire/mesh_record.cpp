@@ -2,8 +2,10 @@
 
 #include <functional>
 
+#include "base/blake3.hpp"
 #include "wire/addr_codec.hpp"
 #include "wire/gossip.hpp"
+#include "wire/revoked_nodes.hpp"
 #include "wire/strict_envelope.hpp"
 
 namespace grapevine::wire {
@@ -18,11 +20,15 @@ void write_content(Writer& out, const Removal& removal) {
 }
 
 void write_content(Writer& out, const IssuerRevocation& revocation) {
-    for (const base::EndpointId& id : {revocation.issuer, revocation.first, revocation.last})
-        out.raw(id.view());
+    out.raw(revocation.issuer.view());
+    out.varint(revocation.expiry_max_unix_s);
+    out.raw(revocation.first.view());
+    out.raw(revocation.last.view());
     out.varint(revocation.kept.size());
-    for (const base::EndpointId& id : revocation.kept)
-        out.raw(id.view());
+    for (const KeptNode& kept : revocation.kept) {
+        out.raw(kept.node.view());
+        out.raw(kept.admission);
+    }
 }
 
 void write_content(Writer& out, const Peering& peering) {
@@ -46,10 +52,10 @@ void write_record_fields(Writer& out, const MeshRecord& record) {
 
 IssuerRevocation read_issuer_revocation(Reader& in) {
     using Id = base::EndpointId;
-    IssuerRevocation revocation{in.id<Id>("issuer"), in.id<Id>("first"), in.id<Id>("last"), {}};
+    IssuerRevocation revocation{in.id<Id>("issuer"), in.u64("expiry max"), in.id<Id>("first"), in.id<Id>("last"), {}};
     revocation.kept.resize(in.count("kept", kKeptNodesMax));
-    for (Id& id : revocation.kept)
-        id = in.id<Id>("kept");
+    for (KeptNode& kept : revocation.kept)
+        kept = {in.id<Id>("kept"), in.array<sizeof kept.admission>("admission")};
     return revocation;
 }
 
@@ -85,7 +91,7 @@ base::Status check_content(const MeshRecord& record, const IssuerRevocation& rev
     if (record.certificate) return base::invalid("only the authority revokes an issuer");
     const auto& kept = revocation.kept;
     if (kept.size() > kKeptNodesMax || std::ranges::adjacent_find(kept, std::greater_equal<>()) != kept.end())
-        return base::invalid("kept: at most 100 ids, which ascend");
+        return base::invalid("kept: at most 75 nodes, which ascend");
     return {};
 }
 
@@ -113,6 +119,16 @@ constexpr StrictFormat<MeshRecord> kRecordFormat{"record",           "grapevine 
                                                  check_record_fields};
 
 }  // namespace
+
+KeptNode kept_as(const AdmissionTicket& ticket) {
+    Writer out;
+    write(out, ticket.rights());
+    out.varint(admitted_unix_ms(ticket));
+    out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);
+    KeptNode kept{ticket.node};
+    base::blake3_xof(out.take(), kept.admission);
+    return kept;
+}
 
 std::uint64_t record_expiry_max(const IssuerCertificate& certificate) {
     return std::min(kExpiryMax, certificate.expires_unix_s + certificate.grace_s + 2 * kClockSkewMaxS);

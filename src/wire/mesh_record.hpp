@@ -12,6 +12,7 @@
 //  2. An issuer's record expires by record_expiry_max(), so an expired certificate soon gives no power at all.
 //  3. Only an issuer that may grant every type signs a peering, and only for topics that it may grant.
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -25,7 +26,7 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kMeshRecordKind = 0x13;  // Of an envelope, and so of a message on the mesh's topic.
 inline constexpr std::size_t kMeshRecordMax = 4057;    // Bytes: one gossip message.
-inline constexpr std::size_t kKeptNodesMax = 100;      // Of one IssuerRevocation.
+inline constexpr std::size_t kKeptNodesMax = 75;       // Of one IssuerRevocation.
 inline constexpr std::size_t kPeeringGatewaysMax = 3;
 // By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
 inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
@@ -37,12 +38,21 @@ struct Removal {
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
+// A node as it was admitted. Renewing its ticket does not change this; other rights, or a new admission, do.
+struct KeptNode {
+    base::EndpointId node;
+    std::array<std::uint8_t, 16> admission{};  // BLAKE3 of its rights, time of admission and lifetime.
+    friend auto operator<=>(const KeptNode&, const KeptNode&) = default;
+};
+[[nodiscard]] KeptNode kept_as(const AdmissionTicket& ticket);
+
 // Voids an issuer's records, its own tickets, and the tickets that rest on its word. A thief can sign any date, so the
 // nodes that stay are named. One record covers the nodes from `first` to `last`, both included.
 struct IssuerRevocation {
     base::EndpointId issuer;
+    std::uint64_t expiry_max_unix_s = 0;  // A ticket that it has signed to last longer is void, also of a kept node.
     base::EndpointId first, last;
-    std::vector<base::EndpointId> kept;  // Ascending.
+    std::vector<KeptNode> kept;  // Ascending.
     friend bool operator==(const IssuerRevocation&, const IssuerRevocation&) = default;
 };
 

@@ -60,7 +60,7 @@ void say_what_is_next(const Node& node, const fs::path& authority_file) {
         node.name() +
         " is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
     cli::complain("put away '" + authority_file.string() +
-                  "': move it to a safe place off this host. It is needed only to make or revoke an issuer");
+                  "': move it to a safe place off this host. It is needed only to make, prolong or remove an issuer");
 }
 
 int run_init(const cli::Parsed& given) {

@@ -10,16 +10,26 @@
 namespace grapevine::apps {
 namespace {
 
+void warn_without_gateway(const boost::json::object& answer) {
+    if (flag_in(answer, "has_gateway")) return;
+    cli::complain("mesh " + text_in(answer, "mesh") +
+                  " has no node of type gateway, so its card leads nowhere; add one (grapevine invite --type gateway), "
+                  "and then give the other mesh the new card");
+}
+
+std::string visitors_cell(const boost::json::object& row) {
+    std::vector<std::string> types = texts_in(row, "visit");
+    if (std::ranges::count(types, "*") + std::ranges::count(types, "gateway") == 0) types.emplace_back("gateway");
+    return joined(types);
+}
+
 std::string peers_text(const boost::json::object& answer) {
-    if (!flag_in(answer, "has_gateway"))
-        cli::complain(
-            "mesh " + text_in(answer, "mesh") +
-            " has no node of type gateway, which other meshes need to find it: grapevine invite --type gateway");
+    warn_without_gateway(answer);
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "peers"))
         rows.push_back({{text_in(*row, "mesh")},
                         {text_in(*row, "authority").substr(0, 10)},
-                        {joined(texts_in(*row, "visit"))},
+                        {visitors_cell(*row)},
                         {topics_cell(*row)}});
     const std::string table =
         rows.empty()
@@ -37,7 +47,10 @@ int run_peer(const cli::Parsed& parsed) {
 }
 
 int run_peers(const cli::Parsed& parsed) {
-    const auto card = [](const boost::json::object& answer) { return text_in(answer, "card") + '\n'; };
+    const auto card = [](const boost::json::object& answer) {
+        warn_without_gateway(answer);
+        return text_in(answer, "card") + '\n';
+    };
     return show_reply(parsed, ask_for_list(parsed, "peers"), parsed.has("--card") ? +card : peers_text);
 }
 

@@ -1,5 +1,7 @@
 // `grapevine remove`: through an issuer, or with the authority's key, which can also revoke an issuer.
 
+#include <set>
+
 #include <boost/json/serialize.hpp>
 
 #include "admission/calendar.hpp"
@@ -28,6 +30,7 @@ struct KnownMember {
 struct RemovalPlan {
     std::vector<wire::SignedRecord> records;
     std::vector<std::string> names;
+    std::vector<std::string> notes{};
 };
 
 std::vector<KnownMember> members_in(const boost::json::object& answer) {
@@ -77,18 +80,48 @@ base::Result<RemovalPlan> plan_removal(const io::Authority& authority, const Kno
     return RemovalPlan{{std::move(*record)}, {member.name}};
 }
 
-// The issuer's records that the node had before the theft.
-std::vector<wire::MeshRecord> trusted_records(const boost::json::object& known, const base::EndpointId& issuer,
-                                              std::uint64_t since) {
-    std::vector<wire::MeshRecord> trusted;
+// The node's records, by whether they outlast the issuer's revocation.
+struct SortedRecords {
+    std::vector<wire::MeshRecord> trusted;  // The issuer's, from before the theft.
+    admission::Records standing;            // Those, and all that do not rest on it.
+    std::vector<std::string> void_peerings;
+};
+
+SortedRecords sort_records(const boost::json::object& known, const base::EndpointId& issuer, std::uint64_t since) {
+    SortedRecords sorted;
     for (const boost::json::object* row : objects_in(known, "records")) {
         const auto record =
             wire::read_record(base::base64_decode(text_in(*row, "record_base64")).value_or(base::Bytes()));
-        if (record && record->value.mesh == text_in(known, "mesh") && wire::rests_on(*record, issuer) &&
-            number_in(*row, "learned_unix_s") < since)
-            trusted.push_back(record->value);
+        if (!record || record->value.mesh != text_in(known, "mesh")) continue;
+        const bool is_issuers = wire::rests_on(*record, issuer);
+        if (!is_issuers || number_in(*row, "learned_unix_s") < since) {
+            if (is_issuers) sorted.trusted.push_back(record->value);
+            (void)sorted.standing.add(*record, {}, wall_now());
+        } else if (const auto* peering = std::get_if<wire::Peering>(&record->value.content)) {
+            sorted.void_peerings.push_back(peering->mesh);
+        }
     }
-    return trusted;
+    return sorted;
+}
+
+// Only another issuer is heard by all members, because the thief cannot remove it.
+base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
+    if (text_in(known, "id") == issuer.ticket.node.hex())
+        return base::invalid(issuer.name + ": cannot tell of its own theft; type this on another issuer's host");
+    if (flag_in(known, "is_issuer")) return {};
+    return base::fail(base::ErrorCode::denied, text_in(known, "node") +
+                                                   " is no issuer, so the thief can shut it out; first type "
+                                                   "'grapevine mesh delegate --authority FILE'");
+}
+
+// It may have had several certificates, so the longest ticket life of any member counts.
+wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<KnownMember>& members,
+                                  std::string mesh) {
+    wire::IssuerCertificate limits{std::move(mesh), issuer.ticket.node, {}};
+    for (const KnownMember& member : members)
+        if (const auto& issuance = member.ticket.issuance)
+            limits.ticket_life_s = std::max(limits.ticket_life_s, issuance->certificate.value.ticket_life_s);
+    return limits;
 }
 
 base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const io::Authority& authority,
@@ -96,29 +129,38 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     const auto since = since_of(parsed);
     const auto known = since ? node.ask(R"({"op":"members","signed":true})") : tl::unexpected(since.error());
     if (!known) return tl::unexpected(known.error());
-    const std::string witness = text_in(known->value, "id");
-    if (witness == issuer.ticket.node.hex())
-        return base::invalid(issuer.name + ": cannot tell of its own theft; type this on another member's host");
-    std::vector<base::EndpointId> kept;
+    if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
+    std::set<base::EndpointId> spared;
     for (const std::string& name : parsed.list("--keep")) {
         const auto member = member_named(node, name);
         if (!member) return tl::unexpected(member.error());
-        kept.push_back(member->ticket.node);
+        spared.insert(member->ticket.node);
     }
+    SortedRecords sorted = sort_records(known->value, issuer.ticket.node, *since);
+    const std::vector<KnownMember> members = members_in(known->value);
+    std::vector<wire::AdmissionTicket> kept;
     RemovalPlan plan{{}, {issuer.name}};
-    for (const KnownMember& member : members_in(known->value)) {
+    for (const KnownMember& member : members) {
         const base::EndpointId& id = member.ticket.node;
-        if (member.first_seen_unix_s < *since) kept.push_back(id);
-        if (id == issuer.ticket.node || std::ranges::count(kept, id) > 0) continue;
-        if (id.hex() == witness)
+        if (id == issuer.ticket.node || sorted.standing.voiding(authority.key.id(), member.ticket) != nullptr) continue;
+        if (member.first_seen_unix_s < *since || spared.contains(id)) {
+            kept.push_back(member.ticket);
+            if (member.is_removed) plan.notes.push_back(member.name + " comes back, because the thief has removed it");
+        } else if (id.hex() == text_in(known->value, "id")) {
             return base::invalid(
                 "--since: " + member.name + " has known the mesh only since " +
                 admission::utc_text(member.first_seen_unix_s) +
                 "; type this on an older member's host, or name this one and all others that stay with --keep");
-        if (!member.is_removed && wire::rests_on(member.ticket, issuer.ticket.node)) plan.names.push_back(member.name);
+        } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
+            plan.names.push_back(member.name);
+        }
     }
-    auto records = admission::revoke_issuer(authority.key, authority.mesh, issuer.ticket.node, std::move(kept),
-                                            trusted_records(known->value, issuer.ticket.node, *since));
+    for (const std::string& mesh : sorted.void_peerings)
+        plan.notes.push_back("the peering with mesh " + mesh +
+                             " ends, because the thief has changed it; 'grapevine peer' makes it again");
+    plan.notes.push_back("the key of " + issuer.name + " is out for good, and no token admits it again");
+    auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
+                                            std::move(sorted.trusted), wall_now());
     if (!records) return tl::unexpected(records.error());
     plan.records = std::move(*records);
     return plan;
@@ -141,7 +183,8 @@ int remove_by_authority(const cli::Parsed& parsed) {
         if (!told) return fail_query(told.error());
         if (record == plan->records.back()) warn_if_alone(told->value);
     }
-    if (is_issuer && !is_dry) cli::complain("if that was the only issuer, make another with 'grapevine mesh delegate'");
+    for (const std::string& note : plan->notes)
+        cli::complain(note);
     if (parsed.has("--json"))
         return print(cli::json_line({{"removed", cli::json_texts(plan->names)}, {"dry_run", is_dry}}));
     return print((is_dry ? "would remove " : "removed ") + joined(plan->names) + '\n');
@@ -154,9 +197,12 @@ int run_remove(const cli::Parsed& parsed) {
     const auto reply = ask_issuer(parsed, {{"op", "remove"}, {"name", cli::json_text(parsed.positionals[0])}});
     return show_reply(parsed, reply, [](const boost::json::object& answer) {
         warn_if_alone(answer);
-        if (const std::string token = text_in(answer, "open_token_id"); !token.empty())
-            cli::complain("its token can still admit others; if that was on its host: grapevine invites --withdraw " +
-                          token);
+        if (const std::uint64_t away = number_in(answer, "away"); away > 0)
+            cli::complain(std::to_string(away) +
+                          " of the other members are away, and accept it until they meet one that knows");
+        for (const std::string& token : texts_in(answer, "open_token_ids"))
+            cli::complain(
+                "a token for its type is still good; if its host had that one: grapevine invites --withdraw " + token);
         return "removed " + text_in(answer, "name") + '\n';
     });
 }
@@ -172,7 +218,7 @@ Command remove_command() {
             "Type it on the host of an issuer, or with --authority on that of any member. Every connected member drops "
             "the node within "
             "seconds, and the others when they are back. It needs a new token to return. An issuer can only be removed "
-            "with --authority, "
+            "with --authority on another issuer's host, "
             "and with it go the nodes that it has admitted --since a time: those that the node which is asked had not "
             "seen before.",
         .codes = kIssuerCodes,

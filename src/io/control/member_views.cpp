@@ -63,6 +63,9 @@ public:
 
 private:
     [[nodiscard]] Answer done(const base::Status& status, json::object answer = {}) const;
+    [[nodiscard]] bool is_present(const base::EndpointId& id) const {
+        return id == gatekeeper_.self() || host_.stack().node().is_member(id);
+    }
     [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const;
     [[nodiscard]] base::Result<base::EndpointId> find(const std::string& name) const;
     [[nodiscard]] json::object member_row(const base::EndpointId& id, const admission::RosterEntry& member) const;
@@ -115,18 +118,17 @@ base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
 
 json::object MemberDesk::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
     const wire::AdmissionTicket ticket = wire::read_ticket(member.ticket)->value;
-    const bool is_present = id == gatekeeper_.self() || host_.stack().node().is_member(id);
     json::object row{{"name", issuing_.name_of(id)},
                      {"id", id.hex()},
                      {"type", member.type},
                      {"state", is_removed(member) ? "removed"
-                               : is_present       ? "present"
+                               : is_present(id)   ? "present"
                                                   : "away"},
                      {"is_issuer", member.is_issuer},
                      {"is_ephemeral", member.is_ephemeral},
                      {"is_renewed", ticket.issuance.has_value()},
                      {"first_seen_unix_s", member.first_seen_unix_s},
-                     {"last_seen_unix_s", is_present ? wall_.unix_ms / 1000 : member.last_seen_unix_s},
+                     {"last_seen_unix_s", is_present(id) ? wall_.unix_ms / 1000 : member.last_seen_unix_s},
                      {"expires_unix_s", ticket.expires_unix_s},
                      {"lapses_unix_s", member.lapses_unix_s},
                      {"signed_by", ticket.issuance ? issuing_.name_of(*ticket.issuer()) : "authority"}};
@@ -241,14 +243,17 @@ MemberDesk::Answer MemberDesk::operator()(const RemoveMember& wanted) {
     const auto id = find(wanted.name);
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
-    // Whoever has that node may have its token, too.
-    if (const admission::RosterEntry* member = issuing_.roster().find(*id)) {
-        const auto issuance = wire::read_ticket(member->ticket)->value.issuance;
-        for (const auto& [key, state] : issuing_.invitations())
-            if (issuance && issuance->invitation == wire::number_of(key) && !state.is_withdrawn &&
-                state.used < state.terms.uses && !admission::has_expired(state.expires_unix_s(), wall_))
-                answer["open_token_id"] = key.short_hex(kTokenIdDigits);
-    }
+    // Whoever has that node may have a token, too.
+    json::array tokens;
+    const admission::RosterEntry* member = issuing_.roster().find(*id);
+    for (const auto& [key, state] : issuing_.invitations())
+        if (member != nullptr && state.terms.type == member->type && !state.is_withdrawn &&
+            state.used < state.terms.uses && !admission::has_expired(state.expires_unix_s(), wall_))
+            tokens.emplace_back(key.short_hex(kTokenIdDigits));
+    answer["open_token_ids"] = std::move(tokens);
+    answer["away"] = std::ranges::count_if(issuing_.roster().members(), [&](const auto& other) {
+        return other.first != *id && !is_present(other.first) && !is_removed(other.second);
+    });
     return done(issuing_.remove(*id, host_.now()), std::move(answer));
 }
 

@@ -129,7 +129,8 @@ std::vector<std::string> Forwarder::warnings(const std::string& service, const E
         if (!self.is_vouched)
             out.push_back(service + ": the mesh is open, so anybody can call itself " + who +
                           "; allow ids, or close the mesh");
-        else if (who.substr(0, who.find('.')) != self.mesh)
+        else if (const std::string mesh = who.substr(0, who.find('.'));
+                 mesh != self.mesh && host_.stack().services()->admission.peering(mesh) == nullptr)
             out.push_back(service + ": '" + who + "' names another mesh, which any visitor can claim; allow " +
                           self.mesh + ".TYPE, or ids with all 64 digits");
     }

@@ -38,7 +38,7 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     const auto ticket = wire::read_ticket(answer.evidence);
     if (!ticket->value.issuance->is_ephemeral) note(roster_.note(*ticket, before->terms.type, {}, wall()));
     audit("join", key_.id(),
-          config_.mesh + '.' + before->terms.type + '.' + peer.short_hex(6) + " with token " + key.short_hex());
+          config_.mesh + '.' + before->terms.type + '.' + peer.hex() + " with token " + key.short_hex());
     return answer;
 }
 
@@ -48,6 +48,11 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
     if (!ticket) return std::nullopt;
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (!self) return with_issuers({Verdict::ask_issuer});
+    // While the authority changes: whoever has the former one's key must not get new nodes into the next.
+    const admission::RosterEntry* known = roster_.find(peer);
+    if (ticket->authority != certificate_->authority &&
+        (known == nullptr || known->first_seen_unix_s > certificate_->value.signed_unix_s))
+        return with_issuers({Verdict::failed, "it was admitted under another authority than this issuer's"});
     wire::TicketAnswer answer = self->renew(ticket->value, wall());
     if (answer.verdict != Verdict::granted) return with_issuers(std::move(answer));
     ++renewed_;
