@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import re
 import sys
 
 import cli_support as cli
@@ -126,7 +127,7 @@ def bad_lines(home):
 def help_everywhere(home):
     code, out, err = cli.run(home, "--help")
     assert code == 0 and err == ""
-    names = [line.split("  ")[1] for line in out.split("Commands:\n")[1].split("\n\n")[0].splitlines()]
+    names = re.findall(r"^  ([a-z][a-z -]*?)  ", out, re.MULTILINE)
     assert len(names) >= 13, names
     for name in names:
         code, out, err = cli.run(home, *name.split(), "--help", env={"COLUMNS": "80"})

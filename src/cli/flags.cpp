@@ -52,6 +52,23 @@ void append_commands(const CommandLine& line, const std::string& path, std::vect
     }
 }
 
+std::string commands_text(const CommandLine& line, std::size_t columns) {
+    std::vector<Row> all;
+    append_commands(line, "", all);
+    if (line.sections.empty()) return "\nCommands:\n" + aligned(all, columns);
+    std::string out;
+    for (const HelpSection& section : line.sections) {
+        std::vector<Row> rows;
+        for (const std::string& name : section.commands)
+            for (const Row& row : all)
+                if (row.left == name || row.left.starts_with(name + ' ')) rows.push_back(row);
+        out += '\n' + section.title + ":\n" + aligned(rows, columns);
+        for (const std::string& example : section.examples)
+            out += "    $ " + example + '\n';
+    }
+    return out;
+}
+
 std::vector<Row> option_rows(const CLI::App& app) {
     std::vector<Row> rows;
     for (const CLI::Option* option : app.get_options([](const CLI::Option* o) { return !o->get_positional(); })) {
@@ -96,11 +113,7 @@ public:
         const CommandLine& line = *entry.line;
         std::string out = paragraphs(sentence(line.summary), columns_) + "\n" + usage(entry);
         if (!line.details.empty()) out += "\n" + paragraphs(line.details, columns_);
-        if (!line.commands.empty()) {
-            std::vector<Row> rows;
-            append_commands(line, "", rows);
-            out += "\nCommands:\n" + aligned(rows, columns_);
-        }
+        if (!line.commands.empty()) out += commands_text(line, columns_);
         out += "\nOptions:\n" + aligned(option_rows(*app), columns_);
         return line.closing.empty() ? out : out + "\n" + paragraphs(line.closing, columns_);
     }

@@ -35,6 +35,13 @@ struct Flag {
     std::string_view letter = {};    // "-n", which says the same.
 };
 
+// A part of the list of commands in --help.
+struct HelpSection {
+    std::string title;
+    std::vector<std::string> commands;  // A noun stands for all its verbs.
+    std::vector<std::string> examples;  // Whole command lines.
+};
+
 // A program, or one of its commands.
 struct CommandLine {
     std::string name;       // "grapevine", "key", "show"
@@ -47,6 +54,7 @@ struct CommandLine {
     std::string version;  // If not empty there is --version, which gives this.
     std::vector<Flag> flags;
     std::vector<CommandLine> commands;  // If any, one of them is required, and there are no arguments.
+    std::vector<HelpSection> sections;  // Empty: the commands are listed in their order.
 };
 
 // What the user wrote. `values` has an entry only for flags that were given; a switch's entry has no items.

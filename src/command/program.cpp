@@ -23,8 +23,38 @@ constexpr std::string_view kClosing =
     "Settings come from a flag, else a MESH_* variable, else the configuration file, else a default; `grapevine "
     "config` "
     "shows each with its origin. Results go to stdout, talk to stderr.\n\n"
-    "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out\n\n"
-    "Try: grapevine up";
+    "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
+
+// By task, those of a newcomer first.
+std::vector<cli::HelpSection> help_sections() {
+    return {
+        {"Start a mesh",
+         {"init", "invite", "join", "node", "ls"},
+         {"grapevine init home", "grapevine invite --type db", "grapevine join TOKEN", "grapevine ls"}},
+        {"Reach a TCP program",
+         {"expose", "forward", "dial", "services", "connections"},
+         {"grapevine expose pg 127.0.0.1:5432 --allow home.laptop", "grapevine forward 15432 home.db/pg"}},
+        {"Publish events, and send messages",
+         {"pub", "sub", "topics", "send", "request", "serve"},
+         {"grapevine pub acme/orders hello", "grapevine sub 'acme/**' --from start"}},
+        {"Find out what is wrong",
+         {"health", "why", "status", "ping", "netcheck", "top", "console", "resolve", "cache", "ledger", "log-level",
+          "config"},
+         {"grapevine why home.db"}},
+        {"Decide who is a member",
+         {"members", "remove", "invites", "peer", "peers", "mesh"},
+         {"grapevine remove home.laptop"}},
+        {"Read telemetry", {"collect", "trace", "boot", "spans", "metrics"}, {"grapevine trace ls"}},
+        {"Run many nodes on this machine",
+         {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events"},
+         {"grapevine up"}},
+        {"Test and measure", {"bench", "chaos", "test", "lab", "sim"}, {"grapevine chaos ls"}},
+        {"Keys, relays and iroh programs",
+         {"relay", "gossip", "listen", "connect", "key", "ticket"},
+         {"grapevine listen --echo"}},
+        {"The shell", {"completion"}, {"source <(grapevine completion bash)"}},
+    };
+}
 
 cli::CommandLine line_of(const Command& command, std::string name) {
     cli::CommandLine line;
@@ -154,6 +184,7 @@ cli::CommandLine program_line(const std::vector<Command>& commands) {
     root.name = "grapevine";
     root.summary = "a self-organizing peer-to-peer mesh on iroh's wire";
     root.closing = kClosing;
+    root.sections = help_sections();
     root.version = cli::version_text();
     for (const Command& command : commands) {
         const std::size_t space = command.name.find(' ');

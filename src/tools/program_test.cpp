@@ -31,6 +31,17 @@ TEST(Commands, HelpOfEachFitsItsWidthAndNamesItsCodes) {
     }
 }
 
+TEST(Commands, EachIsListedInOneSection) {
+    const std::vector<Command> commands = all_commands();
+    const auto help = cli::parse_words(program_line(commands), std::vector<std::string>{"--help"}, 80);
+    const std::string& text = std::get<cli::Answer>(*help).text;
+    for (const Command& command : commands) {
+        const std::string row = "\n  " + command.name + "  ";
+        EXPECT_NE(text.find(row), std::string::npos) << command.name;
+        EXPECT_EQ(text.find(row), text.rfind(row)) << command.name;
+    }
+}
+
 // The first word decides which program runs a command.
 TEST(Commands, AllVerbsOfANounAreInOneProgram) {
     const auto noun = [](const Command& command) { return command.name.substr(0, command.name.find(' ')); };
