@@ -124,7 +124,21 @@ def an_open_mesh_says_once_what_that_means(home):
             assert host.program.errors().count("anybody who reaches") == times, host.program.errors()
 
 
+def the_data_directory_of_a_newer_release_is_refused_and_untouched(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        token = hub.say("invite")
+        host = hosts.new().start("join", token, *LOOPBACK)
+        assert host.program.end() == 0
+        (host.data_dir / "format").write_text("2\n")
+        before = host.files()
+        for words in (["node"], ["join", token]):
+            code, _, err = host.run(*words)
+            assert code == 2 and "has format 2, which a newer release" in err, (words, code, err)
+            assert host.files() == before, words
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([afterwards_grapevine_node_is_enough, each_bad_token_has_its_sentence_and_code, where_a_node_lives_nothing_changes,
                        an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, an_ephemeral_node_is_forgotten,
-                       an_open_mesh_says_once_what_that_means]))
+                       an_open_mesh_says_once_what_that_means, the_data_directory_of_a_newer_release_is_refused_and_untouched]))
