@@ -86,16 +86,17 @@ def rust(home):
 
 
 def readme(home):
-    def run(page, placeholder, value):
+    def run(page, placeholder, value, lines=("b'hello'", "acme/orders b'one bicycle'")):
         program = re.search(r"```python\n(.*?)```", Path(page).read_text(), re.DOTALL)[1]
         (home / "main.py").write_text(program.replace(placeholder, value))
         with cli.Program(home, "-u", home / "main.py", program=PYTHON, env=ENV) as example:
-            assert [example.line(30), example.line(30)] == ["b'hello'", "acme/orders b'one bicycle'"], page
+            assert tuple(example.line(30) for _ in lines) == lines, page
 
     with broker(home) as ticket:
         run("python/README.md", "endpointab...", ticket)
     with Hosts(home) as hosts:
-        run("README.md", "gvinvite...", hosts.init("mesh1", "--type", "broker").say("invite", "--type", "worker"))
+        run("docs/tutorial.md", "gvinvite...", hosts.init("mesh1", "--type", "broker").say("invite", "--type", "worker"))
+        run("README.md", "gvinvite...", hosts.init("home").say("invite"), ("b'hello'",))
 
 
 def worker_pool(home):

@@ -1,4 +1,4 @@
-"""The commands of README.md, typed as they stand, so that its examples cannot rot."""
+"""The commands of README.md and the tutorial, typed as they stand, so that their examples cannot rot."""
 
 import os
 import re
@@ -9,15 +9,15 @@ from pathlib import Path
 
 import cli_support as cli
 
-README = Path(os.environ.get("GRAPEVINE_SOURCE_DIR", ".")) / "README.md"
+ROOT = Path(os.environ.get("GRAPEVINE_SOURCE_DIR", "."))
 
 
-def block(word):
+def block(page, word):
     """The lines of the first shell example that has `word` in it."""
-    for example in re.findall(r"^```sh\n(.*?)^```$", README.read_text(), re.MULTILINE | re.DOTALL):
+    for example in re.findall(r"^```sh\n(.*?)^```$", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL):
         if word in example:
             return [line for line in example.splitlines() if line.strip()]
-    raise AssertionError(f"README.md has no shell example with '{word}'")
+    raise AssertionError(f"{page} has no shell example with '{word}'")
 
 
 class Terminal:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The commands of the README bring the same mesh back: after kill -9 of everything, in another order, with a port taken
+"""The commands of the tutorial bring the same mesh back: after kill -9 of everything, in another order, with a port taken
 meanwhile, and on a machine that moved to another network. On hosts of their own, made of network namespaces."""
 
 import contextlib
@@ -46,7 +46,7 @@ def kill_all(started):
 
 
 def three_hosts_reboot(home):
-    """One node on each of three hosts, as the README has it. All are killed; then they start in another order, and the
+    """One node on each of three hosts, as the tutorial has it. All are killed; then they start in another order, and the
     first one's port is taken, so that no ticket leads anywhere."""
     with contextlib.ExitStack() as stack:
         one, two, three = (stack.enter_context(hosts.Host(home, f"h{n}", f"10.1.0.{n}")) for n in (1, 2, 3))
