@@ -183,6 +183,32 @@ TEST_F(Issuers, WhomAThiefHasRemovedIsBackOnceTheIssuerIsRevoked) {
     EXPECT_FALSE(w.services(one).admission.state().gatekeeper().has_lost_own());
 }
 
+TEST_F(Issuers, AThiefTalksNoNodeIntoAnotherAdmission) {
+    const std::size_t worker = member(hub);
+    const base::SecretKey key = *base::SecretKey::from_seed(base::Bytes(base::kIdBytes, 1));
+    wire::IssuerCertificate limits = ticket(hub).issuance->certificate.value;
+    limits.issuer = key.id();
+    const wire::SignedCertificate certificate = *wire::sign_certificate(w.authority_of(hub), limits);
+    const admission::Issuer thief(key, certificate);
+    w.skip(1h);
+    const auto is_taken = [&](std::size_t node, std::uint64_t later_ms) {
+        wire::AdmissionTicket forged = ticket(node);
+        forged.issuance->admitted_unix_ms += later_ms;
+        const wire::TicketAnswer answer = thief.renew(forged, w.wall());
+        wire::Refused refusal;
+        refusal.detail = wire::encode_admission_message(answer);
+        w.on(node, [&](auto& all, auto) {
+            static_cast<node::Service&>(all.renewal).on_refused(key.id(), refusal);
+            return true;
+        });
+        w.run_for(1s);
+        return w.machine(node).ticket == answer.evidence;
+    };
+    EXPECT_FALSE(is_taken(hub, 0));
+    EXPECT_FALSE(is_taken(worker, 1));
+    EXPECT_TRUE(is_taken(worker, 0)) << "a plain renewal";
+}
+
 TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
     const std::size_t leaked = second_issuer(), early = member(hub);
     const base::EndpointId next = w.machine(w.init("home", "unused", w.usual_limits())).authority;

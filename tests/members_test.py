@@ -118,6 +118,24 @@ def the_only_issuer_is_stolen(home):
         hosts.join(db, "job")
 
 
+def a_revocation_gives_no_removal_more_power_than_it_had(home):
+    with Hosts(home) as hosts:
+        authority = home / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        desk, spare = (hosts.join(hub, kind) for kind in ("desk", "spare"))
+        meet(desk, spare)
+        certificate = desk.say("mesh", "delegate", "--authority", authority, "--id", spare.id)
+        hub.say("remove", spare.name)
+        cli.wait_until(lambda: spare.id not in desk.known(), 10, "the removal is known")
+        spare.say("mesh", "delegate", certificate)
+        desk.say("mesh", "delegate", "--authority", authority)
+        cli.wait_until(lambda: desk.members()[spare.id]["is_issuer"], 60, "it is back as an issuer")
+        words = "remove", hub.name, "--authority", authority, "--since", "now"
+        assert desk.run(*words, "--keep", "ab" * 32)[0] == 2
+        desk.say(*words)
+        assert desk.members()[spare.id]["state"] != "removed"
+
+
 def the_same_token_admits_a_node_again_whose_ticket_has_lapsed(home):
     with Hosts(home) as hosts:
         hub = hosts.init("home", *SHORT)
@@ -131,4 +149,4 @@ def the_same_token_admits_a_node_again_whose_ticket_has_lapsed(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
-                       the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))
+                       a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))

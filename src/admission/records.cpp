@@ -73,7 +73,9 @@ base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learne
     for (const auto& [other, kept] : revocations_)
         if (kept.record.authority == authority && wire::rests_on(record, revocation_in(kept).issuer))
             return base::fail(base::ErrorCode::denied, "record: its issuer is revoked");
-    if (const auto count = of_signer_.find(signer); count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
+    const bool is_revocation = std::holds_alternative<wire::IssuerRevocation>(record.value.content);
+    if (const auto count = of_signer_.find(signer);
+        !is_revocation && count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
         return base::fail(base::ErrorCode::exhausted, "record: its signer has 16,384 that have not expired");
     const auto content = record.value.content;
     KeptRecord kept{std::move(record), id, learned};

@@ -168,6 +168,15 @@ TEST(Roster, ANodeThatIsAdmittedAnewIsANewcomer) {
     EXPECT_EQ(roster.find(testing::id(1))->first_seen_unix_s, testing::kStartS + 3600);
 }
 
+TEST(Roster, AnIssuerIsOneAlsoIfItWasAdmittedAfterItsCertificateWasSigned) {
+    const TestIssuer first(100), second(101);
+    const wire::SignedTicket admitted = wire::sign_ticket(first.key, first.admit(second.key.id(), "db", 1h));
+    Roster roster;
+    for (const wire::SignedTicket& ticket : {admitted, *second.it().admit_self({{"db"}}, testing::wall(2h)), admitted})
+        roster.note(ticket, "db", {}, testing::wall(2h));
+    EXPECT_TRUE(roster.find(second.key.id())->is_issuer);
+}
+
 TEST(Roster, OutlastsARestartAndForgetsWhoCannotReturn) {
     const TestIssuer issuer(100);
     Roster roster;

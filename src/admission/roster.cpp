@@ -21,7 +21,10 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
 }
 
-bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than) {
+// An issuer's own ticket counts for as long as it is valid, whatever dates another issuer has signed.
+bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
+    const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
+    if (is_own(ticket) != is_own(than)) return is_own(ticket);
     const auto rank = [](const auto& one) { return std::pair(wire::admitted_unix_ms(one), wire::signed_at(one)); };
     return rank(ticket) >= rank(than);
 }
@@ -38,7 +41,7 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
     const std::uint64_t now_s = wall.unix_ms / 1000;
     if (members_.size() >= kRosterMax && !members_.contains(ticket.value.node))
         members_.erase(
-            std::ranges::min_element(members_, {}, [](const auto& one) { return one.second.last_seen_unix_s; }));
+            std::ranges::max_element(members_, {}, [](const auto& one) { return one.second.first_seen_unix_s; }));
     const auto [at, is_new] = members_.try_emplace(ticket.value.node, RosterEntry{{}, {}, now_s});
     RosterEntry& entry = at->second;
     const std::vector<wire::TransportAddr> before = entry.addrs;
@@ -47,7 +50,7 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
     bool is_admitted_anew = is_new;
     if (entry.ticket != ticket.envelope) {
         const auto known = wire::read_ticket(entry.ticket);
-        if (!known || is_newer(ticket.value, known->value)) {
+        if (!known || is_newer(ticket.value, known->value, wall)) {
             set_ticket(entry, ticket);
             is_admitted_anew = !known || (ticket.value.issuance && !entry.is_issuer &&
                                           wire::kept_as(ticket.value) != wire::kept_as(known->value));

@@ -7,7 +7,7 @@
 //  1. `first_seen` is by this node's own clock. Unlike the dates in a ticket, a stolen issuer cannot choose it. It
 //     begins anew when an issuer admits the node anew, or with other rights.
 //  2. A member is forgotten when its ticket can no longer be renewed, and an ephemeral one when it goes.
-//  3. Beyond kRosterMax, a newcomer replaces the member that was seen longest ago.
+//  3. Beyond kRosterMax, a newcomer replaces the member that came last, so a flood erases no old one.
 
 #include <cstdint>
 #include <map>

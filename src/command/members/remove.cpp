@@ -87,7 +87,19 @@ struct SortedRecords {
     std::vector<std::string> void_peerings;
 };
 
-SortedRecords sort_records(const boost::json::object& known, const base::EndpointId& issuer, std::uint64_t since) {
+// Whether the authority's signature would make this removal void a ticket that its issuer could not.
+bool is_beyond_its_signer(const wire::MeshRecord& record, const std::vector<KnownMember>& members) {
+    const auto* removal = std::get_if<wire::Removal>(&record.content);
+    return removal != nullptr && std::ranges::any_of(members, [&](const KnownMember& member) {
+               const wire::AdmissionTicket& ticket = member.ticket;
+               return ticket.node == removal->node &&
+                      (ticket.is_issuers_own() ||
+                       !wire::check_within({ticket.types, {}}, record.certificate->value.rights));
+           });
+}
+
+SortedRecords sort_records(const boost::json::object& known, const std::vector<KnownMember>& members,
+                           const base::EndpointId& issuer, std::uint64_t since) {
     SortedRecords sorted;
     for (const boost::json::object* row : objects_in(known, "records")) {
         const auto record =
@@ -95,7 +107,7 @@ SortedRecords sort_records(const boost::json::object& known, const base::Endpoin
         if (!record || record->value.mesh != text_in(known, "mesh")) continue;
         const bool is_issuers = wire::rests_on(*record, issuer);
         if (!is_issuers || number_in(*row, "learned_unix_s") < since) {
-            if (is_issuers) sorted.trusted.push_back(record->value);
+            if (is_issuers && !is_beyond_its_signer(record->value, members)) sorted.trusted.push_back(record->value);
             (void)sorted.standing.add(*record, {}, wall_now());
         } else if (const auto* peering = std::get_if<wire::Peering>(&record->value.content)) {
             sorted.void_peerings.push_back(peering->mesh);
@@ -134,10 +146,13 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     for (const std::string& name : parsed.list("--keep")) {
         const auto member = member_named(node, name);
         if (!member) return tl::unexpected(member.error());
+        if (member->first_seen_unix_s == 0)
+            return base::invalid("--keep: this node has never seen " + base::printable(name) +
+                                 ", so it needs a new token");
         spared.insert(member->ticket.node);
     }
-    SortedRecords sorted = sort_records(known->value, issuer.ticket.node, *since);
     const std::vector<KnownMember> members = members_in(known->value);
+    SortedRecords sorted = sort_records(known->value, members, issuer.ticket.node, *since);
     std::vector<wire::AdmissionTicket> kept;
     RemovalPlan plan{{}, {issuer.name}};
     for (const KnownMember& member : members) {

@@ -17,6 +17,15 @@ constexpr base::Duration kKnockBackoffMax = seconds(30);  // As for seeds.
 constexpr base::Duration kLookAtClockEvery = seconds(60);
 constexpr base::Duration kAfterRefusal = milliseconds(100);  // The refused connection is gone by then.
 
+// A stolen issuer must not make a newcomer of this node, nor an ordinary member of an issuer, which it could remove.
+bool renews(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own,
+            const wire::SignedCertificate* certificate) {
+    if (next.expires_unix_s <= own.expires_unix_s) return false;
+    if (next.is_issuers_own()) return true;
+    if (certificate != nullptr && certificate->value.expires_unix_s > own.expires_unix_s) return false;
+    return wire::kept_as(next) == wire::kept_as(own);
+}
+
 }  // namespace
 
 Renewal::Renewal(const node::Context& context, node::Overlay& overlay, Admission& admission, Issuing& issuing,
@@ -126,7 +135,7 @@ void Renewal::take(wire::TicketAnswer answer) {
         const auto ticket = wire::read_ticket(answer.evidence);
         if (!ticket || !ticket->value.issuance || ticket->value.mesh != admission_.state().gatekeeper().policy().mesh)
             return;
-        if (plan_ && ticket->value.expires_unix_s <= plan_->expires_unix_s) return;
+        if (plan_ && !renews(ticket->value, wire::read_ticket(plan_->ticket)->value, issuing_.certificate())) return;
         const base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
         if (taken) return;
         answer = {wire::Verdict::failed, "the issuer's answer is no good here: " + taken.error().message};
