@@ -12,6 +12,7 @@ int main(int argc, char** argv) {
     if (argc > 1) config.nodes = std::max<std::size_t>(4, std::strtoull(argv[1], nullptr, 10));
     if (argc > 2) config.days = std::strtoull(argv[2], nullptr, 10);
     if (argc > 3) config.seed = std::strtoull(argv[3], nullptr, 10);
+    config.on_day = [&](std::size_t days) { std::fprintf(stderr, "day %zu of %zu\n", days, config.days); };
     const auto report = grapevine::sim::run_closed_year(config);
     for (const std::string& finding : report.findings)
         std::printf("%s\n", finding.c_str());

@@ -188,6 +188,7 @@ ClosedYearReport ClosedYear::run() {
         bring_back();
         closed_.run_for(kHour);
         judge();
+        if (config_.on_day && hour_ % 24 == 23) config_.on_day(hour_ / 24 + 1);
     }
     closed_.world().stop_all();
     std::ranges::copy(closed_.world().faults(), std::back_inserter(report_.findings));

@@ -13,6 +13,7 @@
 //  4. No settled member has a node in its directory whose removal is three hours old, once an issuer could tell of it.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@ struct ClosedYearConfig {
     std::size_t nodes = 100;
     std::size_t days = 365;
     bool has_grace = true;  // Without one, a sleeper must be found to be shut out.
+    std::function<void(std::size_t days)> on_day{};  // Told after each whole day how many have passed.
 };
 
 struct ClosedYearReport {
