@@ -8,7 +8,9 @@ import time
 from pathlib import Path
 
 import cli_support as cli
+from faults_test import Client
 from join_support import LOOPBACK, Hosts, meet
+from otlp_support import Receiver
 
 
 def afterwards_grapevine_node_is_enough(home):
@@ -78,6 +80,12 @@ def an_init_that_fails_leaves_nothing(home):
         host.start("init", "home", *LOOPBACK)
 
 
+def forms_of_its_secret(token):
+    digits = token.removeprefix("gvinvite")
+    secret = base64.b32decode(digits[:32].upper())[4:]
+    return digits[8:32].encode(), secret, secret.hex().encode()
+
+
 def a_token_comes_from_anywhere_and_shows_nowhere(home):
     with Hosts(home) as hosts:
         hub = hosts.init("home", "--log", "trace")
@@ -89,8 +97,6 @@ def a_token_comes_from_anywhere_and_shows_nowhere(home):
                   hosts.new().start("join", *more, env={"MESH_TOKEN": token}), hosts.new().start("node", f"--token={token}", *more),
                   hosts.new().start("serve", "--exec", "env", "--config", home / "config.toml", *more)]
         meet(hub, *joined)
-        digits = token.removeprefix("gvinvite")
-        secret = base64.b32decode(digits[:32].upper())[4:]
         authority = (hub.data_dir / "home.authority").read_text().split()[-1]
         (hub.data_dir / "home.authority").unlink()
         for host in (hub, *joined):
@@ -98,11 +104,40 @@ def a_token_comes_from_anywhere_and_shows_nowhere(home):
             shown = [(process / "cmdline").read_bytes(), (process / "environ").read_bytes(), host.program.errors().encode(),
                      *host.files().values(), host.run("config", "--token", token)[1].encode()]
             shown += [host.run(command, "--json")[1].encode() for command in ("status", "health", "members", "invites", "ledger", "ls")]
-            for hidden in (digits[8:32].encode(), secret, secret.hex().encode(), authority.encode()):
+            for hidden in (*forms_of_its_secret(token), authority.encode()):
                 assert not any(hidden in text for text in shown), (host.name, hidden)
         (home / "token").unlink()
         joined[1].program.end()
         joined[1].start("join", home / "token")
+
+
+def no_span_has_a_secret(home):
+    with Receiver() as receiver, Hosts(home) as hosts:
+        more, env = (*LOOPBACK, "--log", "trace"), {"OTEL_EXPORTER_OTLP_ENDPOINT": receiver.url}
+        hub = hosts.new().start("init", "home", *more, env=env)
+        token = hub.say("invite")
+        host = hosts.new().start("join", token, *more, env=env)
+        meet(hub, host)
+        assert hosts.new().run("join", token, *more, env=env)[0] == 12
+        assert host.program.end() == hub.program.end() == 0
+        ids = {hub.id, host.id}
+        assert receiver.wait_for(lambda got: ids <= {span.node for span in got.spans if span.name == "mesh.node.ready"})
+        assert any(span.name == "mesh.frame.sent" for span in receiver.spans) and receiver.logs and receiver.metrics
+        files = hub.data_dir / "home.authority", hub.data_dir / "key", host.data_dir / "key"
+        for hidden in (*forms_of_its_secret(token), *(file.read_bytes().split()[-1] for file in files)):
+            assert not any(hidden in body for body in receiver.bodies), hidden
+
+
+def an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token(home):
+    with Hosts(home) as hosts:
+        hub, host = hosts.init("home", "--allow-faults"), hosts.new()
+        token = hub.say("invite")
+        with Client(hub.data_dir) as client:
+            client.fault(disk_full=True)
+            assert hub.run("invite")[0] == 1
+            code, _, err = host.run("join", token, *LOOPBACK)
+            assert code == 1 and "issuer cannot write" in err and len(hub.members()) == 1, (code, err)
+        meet(hub, host.start("join", token, *LOOPBACK))
 
 
 def an_ephemeral_node_is_forgotten(home):
@@ -140,5 +175,6 @@ def the_data_directory_of_a_newer_release_is_refused_and_untouched(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([afterwards_grapevine_node_is_enough, each_bad_token_has_its_sentence_and_code, where_a_node_lives_nothing_changes,
-                       an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, an_ephemeral_node_is_forgotten,
+                       an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, no_span_has_a_secret,
+                       an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token, an_ephemeral_node_is_forgotten,
                        an_open_mesh_says_once_what_that_means, the_data_directory_of_a_newer_release_is_refused_and_untouched]))

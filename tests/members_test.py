@@ -83,6 +83,18 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         assert stolen.name == name
 
 
+def an_issuer_that_has_moved_renews_and_admits(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", *SHORT)
+        db = hosts.join(hub, "db")
+        cli.wait_until(lambda: "\nmember " in (hub.data_dir / "network").read_text(), 10, "the issuer remembers a member")
+        hub.program.end(signal.SIGKILL)
+        meet(db, hub.start("node", "--bind", "127.0.0.2:0"))
+        outlive_tickets(db)
+        assert hub.say("request", "home.db", "hello") == "hello" and expiry(db) > time.time()
+        hosts.join(hub, "laptop")
+
+
 def the_only_issuer_is_stolen(home):
     with Hosts(home) as hosts:
         authority = home / "safe" / "home.authority"
@@ -149,4 +161,5 @@ def the_same_token_admits_a_node_again_whose_ticket_has_lapsed(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
+                       an_issuer_that_has_moved_renews_and_admits,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))

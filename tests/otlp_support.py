@@ -128,6 +128,7 @@ class Receiver:
     def __init__(self):
         self.lock = threading.Condition()
         self.spans, self.metrics, self.logs, self.bytes = [], set(), [], 0
+        self.bodies = []
         receiver = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -156,6 +157,7 @@ class Receiver:
         items = list(read_export(body))
         with self.lock:
             self.bytes += len(body)
+            self.bodies.append(body)
             if path == "/v1/traces":
                 self.spans += [read_span(item, resource) for resource, item in items]
             elif path == "/v1/metrics":

@@ -140,6 +140,23 @@ TEST(Records, TheOrderOfArrivalDoesNotMatterAndWhatRestsOnAThiefGoes) {
     }
 }
 
+TEST(Records, AnIssuerCanBeRevokedWhenTheAuthorityHasUsedUpItsQuota) {
+    const TestIssuer stolen(100);
+    wire::SignedRecord removal = *wire::sign_record(
+        testing::authority(), {"mesh1", testing::kStartS + 100, std::nullopt, wire::Removal{testing::id(1), 1}});
+    Records records;
+    const auto add_another = [&] {
+        removal.envelope = base::to_bytes(std::to_string(records.size()));
+        return records.add(removal, {}, testing::wall(0s));
+    };
+    while (records.size() < kRecordsOfSignerMax)
+        ASSERT_EQ(add_another().value_or(false), true);
+    EXPECT_FALSE(add_another().has_value());
+    const auto revocation = revoke_issuer(testing::authority(), stolen.certificate.value, {}, {}, testing::wall(0s));
+    EXPECT_TRUE(records.add(revocation->front(), {}, testing::wall(0s)).has_value());
+    EXPECT_TRUE(is_void(records, stolen.admit(testing::id(2))));
+}
+
 TEST(Issuer, ATicketThatIsValidForTooLongIsDenied) {
     const TestIssuer issuer(100);
     Gatekeeper keeper = testing::keeper();
@@ -175,6 +192,20 @@ TEST(Roster, AnIssuerIsOneAlsoIfItWasAdmittedAfterItsCertificateWasSigned) {
     for (const wire::SignedTicket& ticket : {admitted, *second.it().admit_self({{"db"}}, testing::wall(2h)), admitted})
         roster.note(ticket, "db", {}, testing::wall(2h));
     EXPECT_TRUE(roster.find(second.key.id())->is_issuer);
+}
+
+TEST(Roster, AFloodErasesNoOldMember) {
+    const TestIssuer issuer(100);
+    wire::SignedTicket ticket = wire::sign_ticket(issuer.key, issuer.admit(testing::id(1)));
+    Roster roster;
+    roster.note(ticket, "db", {}, testing::wall(0s));
+    base::Rng rng(1);
+    for (std::size_t count = 0; count < kRosterMax + 100; ++count) {
+        rng.fill(ticket.value.node.bytes);
+        roster.note(ticket, "db", {}, testing::wall(1h));
+    }
+    EXPECT_EQ(roster.members().size(), kRosterMax);
+    EXPECT_NE(roster.find(testing::id(1)), nullptr);
 }
 
 TEST(Roster, OutlastsARestartAndForgetsWhoCannotReturn) {
