@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
-"""What scripts and programs rely on, as each release had it (tests/releases): commands with their options, and the members
-of the control socket's answers. Today's may have more, never less.
+"""What scripts and programs rely on, as each release had it (tests/releases): commands with their options, the members
+of the control socket's answers, and a data directory. Today's may have more, never less.
 
-releases_test.py --record FILE writes the answers' members of the programs in $GRAPEVINE_BIN_DIR."""
+releases_test.py --record FOLDER writes all three, of the programs in $GRAPEVINE_BIN_DIR."""
 
 import json
+import re
 import socket
+import subprocess
 import sys
 from pathlib import Path
 
 import cli_support as cli
+from join_support import Hosts
 
 RELEASES = Path(__file__).resolve().parent / "releases"
 
@@ -93,14 +96,48 @@ def commands_keep_their_options(home):
             assert not gone, f"{file.parent.name} had {command} {' '.join(gone)}"
 
 
-def record(file):
-    def write(home):
-        Path(file).write_text(json.dumps(answers(home), indent=1, sort_keys=True) + "\n")
+def a_data_directory_keeps_its_name_members_and_events(home):
+    archives = sorted(RELEASES.glob("*/data.tar.gz"))
+    assert archives, "no release is recorded"
+    with Hosts(home) as hosts:
+        for archive in archives:
+            hub = hosts.new()
+            hub.data_dir.mkdir(mode=0o700, parents=True)
+            subprocess.run(["tar", "-xzf", archive, "--no-same-owner", "-C", hub.data_dir], check=True)
+            assert hub.start("node").name == archive.with_name("name.txt").read_text().strip()
+            assert hub.say("sub", "acme/**", "--from", "start", "--count", "2").split() == ["one", "two"]
+            assert {row["type"]: row["state"] for row in hub.members().values()} == {"hub": "present", "db": "away", "gone": "removed"}
+            hosts.join(hub, "newcomer")
 
-    return cli.main([write])
+
+def record(folder):
+    def control(home):
+        (folder / "control.json").write_text(json.dumps(answers(home), indent=1, sort_keys=True) + "\n")
+
+    def commands(home):
+        names = re.findall(r"^  ([a-z][a-z -]*?)  ", cli.run(home, "--help")[1], re.MULTILINE)
+        options = {name: re.findall(r"^  (--[a-z-]+)", cli.run(home, *name.split(), "--help")[1], re.MULTILINE) for name in names}
+        (folder / "commands.txt").write_text("".join(f"{name}: {' '.join(found)}\n" for name, found in sorted(options.items())))
+
+    def data_directory(home):
+        """Of an issuer, in which nothing ends for as long as grapevine allows."""
+        with Hosts(home) as hosts:
+            hub = hosts.init("home", "--retention-age", "5200w", "--ticket-life", "250w")
+            (hub.data_dir / "home.authority").unlink()
+            for kind in ("db", "gone"):
+                assert hosts.join(hub, kind).program.end() == 0
+            hub.say("remove", "home.gone")
+            for text in ("one", "two"):
+                hub.say("pub", "acme/orders", text)
+            assert hub.program.end() == 0
+            (folder / "name.txt").write_text(hub.name + "\n")
+            subprocess.run(["tar", "-czf", folder / "data.tar.gz", "--owner=0", "--group=0", "-C", hub.data_dir, "."], check=True)
+
+    folder.mkdir(exist_ok=True)
+    return cli.main([control, commands, data_directory])
 
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--record"]:
-        sys.exit(record(sys.argv[2]))
-    sys.exit(cli.main([answers_keep_their_members, commands_keep_their_options]))
+        sys.exit(record(Path(sys.argv[2])))
+    sys.exit(cli.main([answers_keep_their_members, commands_keep_their_options, a_data_directory_keeps_its_name_members_and_events]))
