@@ -25,12 +25,12 @@ def answer(home, *words, code=0):
 def of_a_member(home, gateway, broker):
     told = answer(home, "--node", gateway["name"], broker["name"])
     assert told["by"] == gateway["name"] and told["id"] == broker["id"], told
-    assert told["acquaintance"] == "member" and told["verdict"].startswith("a member; its last word is "), told
+    assert told["acquaintance"] == "member" and told["verdict"].startswith("a member; its last digest is "), told
     assert told["known"]["via"] in ("gossip", "sync") and told["events"], told
     assert told["connections"] and told["connections"][0]["state"] == "up", told
     assert any(row.get("fate") == "answered" or "tried_ago_ms" not in row for row in told["addresses"]), told
     text = why(home, "--node", gateway["name"], broker["name"])
-    for words in (f"as {gateway['name']} tells it", "known since", "last word", "connection", "became a member"):
+    for words in (f"as {gateway['name']} tells it", "known since", "digest", "connection", "became a member"):
         assert words in text, (words, text)
     assert answer(home, broker["name"])["by"] != broker["name"], "another one is asked"
     assert answer(home, "--node", gateway["name"], broker["id"][:12])["id"] == broker["id"]

@@ -138,7 +138,7 @@ std::string events_table(const Terminal& terminal, const object& answer) {
     std::string out;
     for (const std::string& line :
          rows.empty() ? std::vector<std::string>()
-                      : table_lines(terminal, {{"WHEN", Align::right}, {"WHAT"}, {"STORY"}}, std::move(rows))) {
+                      : table_lines(terminal, {{"WHEN", Align::right}, {"WHAT"}, {"DETAIL"}}, std::move(rows))) {
         out += "  " + line + "\n";
     }
     return out;
@@ -152,7 +152,7 @@ std::string history_of_peer(const Terminal& terminal, const object& answer) {
     out += "  " + tinted(terminal, tint_of(answer), base::printable(text_in(answer, "verdict"), kTextMax)) + "\n";
     const std::size_t head = out.size();
     append_line(out, "known since", known_text(answer));
-    append_line(out, "last word", digest_text(answer));
+    append_line(out, "digest", digest_text(answer));
     append_line(out, "overlay", overlay_text(answer));
     for_each_row(answer, "connections",
                  [&](const object& row) { append_line(out, "connection", connection_text(row)); });
@@ -228,9 +228,9 @@ int run_why(const cli::Parsed& parsed) {
 Command why_command() {
     return {.name = "why",
             .arguments = {"NAME [NAME]", 1, 2},
-            .summary = "tell the story of a node or a name, or of two nodes",
+            .summary = "say why a node or a name is gone, unreachable or relayed",
             .details =
-                "Since when a node is known and from whom, its last word, how it is connected, which addresses were "
+                "Since when a node is known and from whom, its last digest, how it is connected, which addresses were "
                 "tried and what came of them, who suspects it, why it was declared dead, and why messages to it "
                 "failed. Of one NAME (or an id, or its beginning) another node of its mesh is asked, unless --node "
                 "says which; of two, each that runs here is asked about the other. A service (mesh1.db/pg) is tried "

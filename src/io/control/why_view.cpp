@@ -114,11 +114,11 @@ std::string verdict_of(const Host& host, const stack::Why& why) {
         case stack::Acquaintance::self: return "this is the node that was asked";
         case stack::Acquaintance::member:
             if (!why.row->suspected_by.empty()) {
-                return "suspected by " + list_of(host, why.row->suspected_by) + "; its last word is " +
+                return "suspected by " + list_of(host, why.row->suspected_by) + "; its last digest is " +
                        seconds_text(why.row->age) + " old; " + connection_text(why);
             }
             if (why.row->is_cut_off) return "cut off: no chain of neighbours leads to it; " + connection_text(why);
-            return "a member; its last word is " + seconds_text(why.row->age) + " old; " + connection_text(why);
+            return "a member; its last digest is " + seconds_text(why.row->age) + " old; " + connection_text(why);
         case stack::Acquaintance::elsewhere:
             return "a member of another mesh, as " +
                    (why.cache->via ? name_anywhere(host, *why.cache->via) : std::string("a gateway")) + " said " +
