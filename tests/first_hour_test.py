@@ -21,7 +21,7 @@ def booted(up):
 
 def ls_shows_the_whole_fabric(home):
     code, out, err = cli.run(home, "ls")
-    assert code == 4 and out == "" and "grapevine up" in err, (code, err)
+    assert code == 4 and out == "" and "grapevine init" in err, (code, err)
     with cli.Program(home, *UP) as up:
         nodes = booted(up)
 

@@ -151,6 +151,22 @@ def an_ephemeral_node_is_forgotten(home):
         assert not job.files(), job.files()
 
 
+def a_withdrawal_names_whom_the_token_has_admitted(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        laptop, token = hosts.join(hub, "laptop"), hub.ask("invite", "--type", "job", "--ephemeral", "--uses", "9")
+        thief = hosts.new().start("join", token["token"], *LOOPBACK)
+        meet(hub, thief)
+        assert thief.program.end() == 0
+        cli.wait_until(lambda: thief.id not in hub.members(), 10, "it is forgotten")
+        assert token["id"] in hub.run("remove", laptop.name)[2], "also a token for another type"
+        *_, joined, name = hub.say("invites", "--withdraw", token["id"]).split()
+        assert name == f"home.job.{thief.id}" and joined.startswith(time.strftime("%Y", time.gmtime()))
+        hub.say("remove", name)
+        thief.start("node")
+        cli.wait_until(lambda: "expelled" in thief.issues(), 10, "it cannot come back")
+
+
 def an_open_mesh_says_once_what_that_means(home):
     with Hosts(home) as hosts:
         for words, times in ((("node", "--mesh", "m", "--type", "t"), 1), (("node", "--mesh", "m", "--type", "t", *LOOPBACK), 0), (("init", "m"), 0)):
@@ -166,10 +182,11 @@ def the_data_directory_of_a_newer_release_is_refused_and_untouched(home):
         host = hosts.new().start("join", token, *LOOPBACK)
         assert host.program.end() == 0
         (host.data_dir / "format").write_text("2\n")
+        (host.data_dir / "settings.toml").write_text("a_new_setting = 1\n")
         before = host.files()
         for words in (["node"], ["join", token]):
             code, _, err = host.run(*words)
-            assert code == 2 and "has format 2, which a newer release" in err, (words, code, err)
+            assert code == 2 and "has format '2', which a newer release" in err, (words, code, err)
             assert host.files() == before, words
 
 
@@ -177,4 +194,4 @@ if __name__ == "__main__":
     sys.exit(cli.main([afterwards_grapevine_node_is_enough, each_bad_token_has_its_sentence_and_code, where_a_node_lives_nothing_changes,
                        an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, no_span_has_a_secret,
                        an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token, an_ephemeral_node_is_forgotten,
-                       an_open_mesh_says_once_what_that_means, the_data_directory_of_a_newer_release_is_refused_and_untouched]))
+                       a_withdrawal_names_whom_the_token_has_admitted, an_open_mesh_says_once_what_that_means, the_data_directory_of_a_newer_release_is_refused_and_untouched]))

@@ -153,7 +153,7 @@ def two_that_stay_on_the_relay_say_why(_):
         send(one, other)
         cli.wait_until(lambda: one.answer("why", other.name)["obstacle"] == "random_ports", SECONDS, "the cause is known")
         told = one.answer("why", other.name)
-        assert "both routers show each peer another random port" in told["verdict"], told
+        assert "both routers are symmetric NATs" in told["verdict"], told
         relays = [row for row in told["addresses"] if row["addr"].startswith("http://")]
         assert relays and relays[0]["fate"] in ("in_use", "answered"), told
 

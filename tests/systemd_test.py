@@ -58,6 +58,7 @@ def the_node_of_init_is_the_default_service(home):
         code, listed, err = system.run(*as_root, "members")
         assert code == 0 and json.loads(out)["name"] in listed, (listed, err)
         assert system.run(*as_root, "invite")[1].startswith("gvinvite")
+        assert system.run(*as_root, "health")[0] == 0
 
 
 def the_console_sees_them(home):

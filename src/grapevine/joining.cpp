@@ -218,8 +218,8 @@ base::Error lives_there(const fs::path& data_dir) {
     return {base::ErrorCode::busy,
             io::file_subject("data directory", data_dir) + ": a node" +
                 (ticket ? " of mesh " + ticket->value.mesh : "") +
-                " lives there already, so nothing was changed; 'grapevine node' starts it, and "
-                "learns whether it was removed. For another node, use --data-dir, or delete this one"};
+                " lives there already, so nothing was changed. 'grapevine node' starts it, and its settings are in " +
+                cli::kKeptSettingsFile + " there. A second node needs another --data-dir"};
 }
 
 DataDirDraft::DataDirDraft(fs::path path) : path_(std::move(path)), before_(entries_of(path_)) {

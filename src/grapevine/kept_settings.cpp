@@ -7,6 +7,7 @@
 #include "base/encoding.hpp"
 #include "grapevine/joining.hpp"
 #include "grapevine/node_main_settings.hpp"
+#include "io/files/data_dir.hpp"
 #include "io/files/files.hpp"
 
 namespace grapevine::cli {
@@ -40,6 +41,7 @@ std::filesystem::path default_node_dir(const Environment& environment) {
 base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
     const std::filesystem::path path = data_dir / kKeptSettingsFile;
     if (std::error_code ignored; data_dir.empty() || !std::filesystem::exists(path, ignored)) return {};
+    if (const auto known = io::check_data_format(data_dir); !known) return known;  // Or a new key would be blamed.
     std::vector<std::string_view> keys;
     for (const Setting& setting : settings_table())
         if (!is_never_kept(setting.id)) keys.push_back(setting.key);

@@ -24,19 +24,22 @@ std::string no_answer_from(const std::vector<std::string>& tried) {
 std::string why_relayed(const Obstacle& obstacle) {
     switch (obstacle.kind) {
         case ObstacleKind::no_udp:
-            return "the node that tells this reaches nobody directly, so its network blocks UDP, or those of all its "
+            return "this node reaches nobody directly, so its network blocks UDP, or those of all its "
                    "peers do";
         case ObstacleKind::other_program:
             return "the other side does not look for a direct path, as other programs and old releases";
         case ObstacleKind::random_ports:
-            return "both routers show each peer another random port, so neither side knows where to send";
+            return "both routers are symmetric NATs, which show each peer another random port, so neither side knows "
+                   "where to send";
         case ObstacleKind::guessing:
             return "one of the routers shows each peer another random port, which is being guessed";
         case ObstacleKind::not_guessed:
             return "one of the routers shows each peer another random port, which could not be guessed";
         case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
-        default: return "a NAT or a firewall drops UDP between the two; " + no_answer_from(obstacle.tried);
+        default:
+            return "the cause is not known: " + no_answer_from(obstacle.tried) +
+                   "; `grapevine netcheck` on both hosts may tell";
     }
 }
 

@@ -1,5 +1,6 @@
 // `grapevine invite` and `invites`: the tokens of an issuer.
 
+#include "admission/calendar.hpp"
 #include "base/durations.hpp"
 #include "cli/json.hpp"
 #include "command/command.hpp"
@@ -55,6 +56,18 @@ std::string invites_text(const boost::json::object& answer) {
                       std::move(rows));
 }
 
+// `grapevine members` would not show those that are ephemeral and away, though they can come back.
+std::string withdrawn_text(const boost::json::object& answer) {
+    std::string text = "token " + text_in(answer, "id") + " is withdrawn\n";
+    const auto admitted = objects_in(answer, "admitted");
+    if (!admitted.empty()) text += "those that it has admitted stay, unless you name them to 'grapevine remove':\n";
+    for (const boost::json::object* node : admitted)
+        text += "  " + admission::utc_text(number_in(*node, "joined_unix_s")) + "  " + text_in(*node, "name") + '\n';
+    if (const std::uint64_t used = number_in(answer, "used"); used > admitted.size())
+        text += "  and " + std::to_string(used - admitted.size()) + " earlier ones, which audit.log names\n";
+    return text;
+}
+
 int run_invites(const cli::Parsed& parsed) {
     if (!parsed.has("--withdraw")) return show_reply(parsed, ask_for_list(parsed, "invites"), invites_text);
     std::string id = parsed.text("--withdraw");
@@ -63,15 +76,7 @@ int run_invites(const cli::Parsed& parsed) {
         if (!token) return cli::fail_usage(token.error().message);
         id = token->invitation.value.key.hex();
     }
-    return show_reply(
-        parsed, ask_issuer(parsed, {{"op", "withdraw"}, {"id", cli::json_text(id)}}), [](const auto& answer) {
-            const std::uint64_t used = number_in(answer, "used");
-            return "token " + text_in(answer, "id") + " is withdrawn" +
-                   (used == 0
-                        ? ""
-                        : "; those that it has admitted (" + std::to_string(used) + ") stay, see 'grapevine members'") +
-                   '\n';
-        });
+    return show_reply(parsed, ask_issuer(parsed, {{"op", "withdraw"}, {"id", cli::json_text(id)}}), withdrawn_text);
 }
 
 }  // namespace

@@ -215,9 +215,9 @@ int run_remove(const cli::Parsed& parsed) {
         if (const std::uint64_t away = number_in(answer, "away"); away > 0)
             cli::complain(std::to_string(away) +
                           " of the other members are away, and accept it until they meet one that knows");
-        for (const std::string& token : texts_in(answer, "open_token_ids"))
-            cli::complain(
-                "a token for its type is still good; if its host had that one: grapevine invites --withdraw " + token);
+        if (const auto tokens = texts_in(answer, "open_token_ids"); !tokens.empty())
+            cli::complain("tokens that are still good: " + joined(tokens) +
+                          "; if its host had one: grapevine invites --withdraw ID");
         return "removed " + text_in(answer, "name") + '\n';
     });
 }

@@ -86,9 +86,9 @@ base::Result<std::vector<Patient>> ask_all(const cli::Parsed& parsed, base::Dura
         ask(parsed.text("--node", parsed.text("--data-dir")), std::move(client));
         return patients;
     }
-    const auto dir = io::registry_dir();
-    if (!dir) return tl::unexpected(dir.error());
-    for (const io::NodeRecord& node : io::NodeRegistry(*dir).list())
+    const auto running = running_nodes();
+    if (!running) return tl::unexpected(running.error());
+    for (const io::NodeRecord& node : *running)
         ask(node.name, connect_to(node.data_dir, timeout));
     if (const auto supervisors = io::SupervisorRegistry::open())
         for (const io::SupervisorRecord& supervisor : supervisors->list())

@@ -56,7 +56,8 @@ std::string nat_text(const object& answer) {
     if (nat == "none") return "none: others see an address of this machine";
     if (nat == "endpoint-independent") return "the same port for everybody: others can be let in";
     if (nat == "counted") return "another port for each peer, counted up: a direct path can be found to most";
-    if (nat == "random") return "another port for each peer, at random: to some only a relay leads";
+    if (nat == "random")
+        return "another port for each peer, at random (symmetric NAT): some peers are reached only through a relay";
     return "unknown: fewer than two peers outside see this node by IPv4";
 }
 

@@ -75,7 +75,7 @@ TEST(NodeChoice, WhereNothingFitsTheErrorSaysWhatThereIs) {
     const auto none = choose_node({}, {"ls", ""});
     ASSERT_FALSE(none);
     EXPECT_EQ(none.error().code, base::ErrorCode::not_found);
-    EXPECT_NE(none.error().message.find("`grapevine up`"), std::string::npos);
+    EXPECT_NE(none.error().message.find("`grapevine node`"), std::string::npos);
     const auto other = choose_node(kRunning, {"ls", "mesh9\x1b"});
     ASSERT_FALSE(other);
     EXPECT_EQ(other.error().code, base::ErrorCode::not_found);

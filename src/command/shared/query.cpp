@@ -40,19 +40,6 @@ base::ErrorCode code_named(std::string_view text) {
     return ErrorCode::failed;
 }
 
-base::Result<std::vector<io::NodeRecord>> running_nodes() {
-    const auto dir = io::registry_dir();
-    if (!dir) return tl::unexpected(dir.error());
-    std::vector<io::NodeRecord> running = io::NodeRegistry(*dir).list();
-    // The node of `init` or `join` may run as a service, which has another user's registry.
-    const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
-    const auto text = io::read_file("state file", home / "node.json", io::kRecordBytesMax, io::Privacy::anyone);
-    const auto own = text && !home.empty() ? io::decode_record<io::NodeRecord>(*text) : base::invalid("");
-    if (own && io::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &io::NodeRecord::id) == 0)
-        running.push_back(*own);
-    return running;
-}
-
 // Whether it can do something for others: it answers, and is not critically ill.
 bool is_fit(io::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
@@ -105,6 +92,19 @@ base::Result<std::string> run_dir_of(const cli::Parsed& parsed) {
 }
 
 }  // namespace
+
+base::Result<std::vector<io::NodeRecord>> running_nodes() {
+    const auto dir = io::registry_dir();
+    if (!dir) return tl::unexpected(dir.error());
+    std::vector<io::NodeRecord> running = io::NodeRegistry(*dir).list();
+    // The node of `init` or `join` may run as a service, which has another user's registry.
+    const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
+    const auto text = io::read_file("state file", home / "node.json", io::kRecordBytesMax, io::Privacy::anyone);
+    const auto own = text && !home.empty() ? io::decode_record<io::NodeRecord>(*text) : base::invalid("");
+    if (own && io::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &io::NodeRecord::id) == 0)
+        running.push_back(*own);
+    return running;
+}
 
 base::Result<io::NodeRecord> running_node(const NodeSelector& selector) {
     auto running = running_nodes();

@@ -67,6 +67,8 @@ int show_replies(const cli::Parsed& parsed, base::Duration every, const std::fun
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 // The same for a command whose argument [NODE] says it, too.
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
+// This user's nodes, and the one of `init` or `join`.
+base::Result<std::vector<io::NodeRecord>> running_nodes();
 // For what any node can do: any of the only mesh. Of several that would do, one that answers and is not critically ill.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 // The same for a command that only reads what all meshes have, so the mesh need not be named.

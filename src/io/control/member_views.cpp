@@ -97,10 +97,13 @@ bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
            (list != nullptr && wire::revokes(list->value, ticket->value));
 }
 
-// An id, the beginning of one, a name, or "mesh.type" if only one member has that type.
+// An id, the beginning of one, a name (with a whole id also that of a forgotten node), or "mesh.type" if only one
+// member has that type.
 base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
     if (const auto id = base::EndpointId::parse(name)) return id;
     const auto parts = wire::split_name(name);
+    if (parts && parts->mesh == gatekeeper_.policy().mesh)
+        if (const auto id = base::EndpointId::parse(parts->digits)) return id;
     std::vector<base::EndpointId> fits;
     for (const auto& [id, member] : issuing_.roster().members()) {
         const bool by_name = parts && parts->mesh == gatekeeper_.policy().mesh && parts->type == member.type &&
@@ -236,7 +239,13 @@ MemberDesk::Answer MemberDesk::operator()(const Withdraw& wanted) {
                           "token: " + host_.stack().node().own_name() +
                               " has not made it, or it has expired; 'grapevine invites' lists the others");
     const base::Status withdrawn = issuing_.withdraw(fits.front(), host_.now());
-    return done(withdrawn, invitation_row(fits.front(), issuing_.invitations().at(fits.front())));
+    const admission::InvitationState& state = issuing_.invitations().at(fits.front());
+    json::object row = invitation_row(fits.front(), state);
+    json::array& admitted = row["admitted"].emplace_array();
+    for (const auto& [id, unix_ms] : state.redeemers)
+        admitted.push_back({{"name", gatekeeper_.policy().mesh + '.' + state.terms.type + '.' + id.hex()},
+                            {"joined_unix_s", unix_ms / 1000}});
+    return done(withdrawn, std::move(row));
 }
 
 MemberDesk::Answer MemberDesk::operator()(const RemoveMember& wanted) {
@@ -245,10 +254,9 @@ MemberDesk::Answer MemberDesk::operator()(const RemoveMember& wanted) {
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
     // Whoever has that node may have a token, too.
     json::array tokens;
-    const admission::RosterEntry* member = issuing_.roster().find(*id);
     for (const auto& [key, state] : issuing_.invitations())
-        if (member != nullptr && state.terms.type == member->type && !state.is_withdrawn &&
-            state.used < state.terms.uses && !admission::has_expired(state.expires_unix_s(), wall_))
+        if (!state.is_withdrawn && state.used < state.terms.uses &&
+            !admission::has_expired(state.expires_unix_s(), wall_))
             tokens.emplace_back(key.short_hex(kTokenIdDigits));
     answer["open_token_ids"] = std::move(tokens);
     answer["away"] = std::ranges::count_if(issuing_.roster().members(), [&](const auto& other) {

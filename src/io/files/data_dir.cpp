@@ -49,22 +49,21 @@ void write_pid(int fd) {
         static_cast<void>(::ftruncate(fd, 0) == 0);
 }
 
-// A release whose files an older one would misread writes a number from 2 on into the file "format". None has so far.
-base::Status check_format(const std::filesystem::path& path) {
+}  // namespace
+
+base::Status check_data_format(const std::filesystem::path& path) {
     const auto format = read_file("format file", path / "format", kFormatBytesMax, Privacy::anyone);
     if (!format)
         return format.error().code == base::ErrorCode::not_found ? base::Status{} : tl::unexpected(format.error());
     if (base::trimmed(*format) == "1") return {};
     return base::invalid(
-        file_subject(kDataDirectory, path) + ": has format " + base::printable(base::trimmed(*format)) +
-        ", which a newer release of grapevine has written; this one reads format 1, and has changed nothing");
+        file_subject(kDataDirectory, path) + ": has format '" + base::printable(base::trimmed(*format)) +
+        "', which a newer release of grapevine has written; this one reads format 1, and has changed nothing");
 }
-
-}  // namespace
 
 base::Result<DataDir> DataDir::open(const std::filesystem::path& path, telemetry::Kind kind) {
     if (const auto status = make_private_dir(kDataDirectory, path); !status) return tl::unexpected(status.error());
-    if (const auto status = check_format(path); !status) return tl::unexpected(status.error());
+    if (const auto status = check_data_format(path); !status) return tl::unexpected(status.error());
     const std::string subject = file_subject(kDataDirectory, path);
     Fd fd(::open((path / kLockName).c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600), kind);
     if (!fd.valid()) return tl::unexpected(system_error(subject, "its lock cannot be opened", errno));

@@ -53,6 +53,8 @@ private:
     Fd lock_;
 };
 
+// A release whose files an older one would misread writes a number from 2 on into the file "format". None has so far.
+base::Status check_data_format(const std::filesystem::path& path);
 // Whether a process holds the lock of the directory, without taking it; the holder's process id, 0 if it could not
 // write that down.
 std::optional<std::int64_t> data_dir_holder(const std::filesystem::path& path);
