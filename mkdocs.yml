@@ -2,56 +2,77 @@
 site_name: grapevine
 site_dir: build/manual
 hooks: [scripts/lib/manual_hooks.py]
-exclude_docs: status.md
 not_in_nav: design/*
 validation: {omitted_files: warn, unrecognized_links: warn, anchors: warn}
 use_directory_urls: false
 theme:
   name: material
   font: false
-  features: [navigation.sections, content.code.copy, search.highlight]
-markdown_extensions: [pymdownx.superfences]
+  features: [navigation.tabs, navigation.sections, navigation.footer, content.code.copy, search.highlight]
+markdown_extensions: [pymdownx.highlight, pymdownx.superfences, toc: {permalink: true, toc_depth: 3}]
+extra_css: [manual.css]
 nav:
-  - index.md
+  - Home: index.md
   - Tutorials:
+      - install.md
       - demo.md
       - tutorial.md
-      - Python: python.md
+      - embedding.md
   - Guides:
-      - closed-meshes.md
-      - authority.md
-      - Forward a TCP port: forwarding.md
-      - recipes.md
-      - topics.md
-      - Run a relay: relay.md
-      - finding.md
-      - operations.md
-      - upgrading.md
-      - console.md
-      - top.md
-      - chaos.md
-      - battery.md
-      - nat-lab.md
-      - simulation.md
-      - profiling.md
+      - guides/database.md
+      - guides/sensor.md
+      - guides/workers.md
+      - guides/relayed.md
+      - guides/stolen.md
+      - guides/peering.md
+      - guides/clusters.md
+      - guides/service.md
+      - guides/containers.md
+      - guides/monitoring.md
   - Concepts:
       - promises.md
-      - NAT traversal: nat.md
-      - Addresses: addresses.md
-      - Failure detection: failure-detection.md
-      - Delivery: delivery.md
-      - security.md
-      - limits.md
+      - meshes.md
+      - closed-meshes.md
+      - nat.md
+      - failure-detection.md
+      - delivery.md
+      - forwarding.md
+      - topics.md
+      - testing.md
   - Reference:
-      - Commands: commands.md
-      - Settings and behaviour: cli.md
-      - health.md
-      - telemetry.md
-      - collector.md
-      - control-socket.md
-      - supervisor.md
-      - C++: library.md
-      - C: c.md
-      - benchmarks.md
-      - gossip-quality.md
-      - glossary.md
+      - Running nodes:
+          - commands.md
+          - settings.md
+          - cli.md
+          - operations.md
+          - Addresses: addresses.md
+          - finding.md
+          - relay.md
+          - authority.md
+      - Watching them:
+          - health.md
+          - console.md
+          - top.md
+          - Spans and telemetry: telemetry.md
+          - metrics.md
+          - collector.md
+      - Interfaces:
+          - Python: python.md
+          - C++: library.md
+          - C: c.md
+          - control-socket.md
+          - supervisor.md
+          - wire.md
+      - Testing:
+          - chaos.md
+          - battery.md
+          - nat-lab.md
+          - simulation.md
+          - profiling.md
+      - The project:
+          - upgrading.md
+          - security.md
+          - limits.md
+          - benchmarks.md
+          - notebook.md
+          - glossary.md

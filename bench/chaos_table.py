@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Each way to hurt a cluster, again and again on 18 real processes, and as often its negative control. Prints the table of
-docs/chaos.md. Exits with 1 unless every trial passed.
+"""Each way to hurt a cluster, again and again on 18 real processes, and as often its negative control. Prints a table of
+the times. Exits with 1 unless every trial passed.
 
 Most of the time goes into waiting, above all that of controls, which last as long as the limit. So several clusters run
 side by side."""

@@ -1,5 +1,5 @@
 // Which share of hostile keys an overlay endures (sim/eclipse.hpp): the share of honest nodes that a broadcast reaches
-// after one and after five minutes of attack. docs/security.md has the table.
+// after one and after five minutes of attack.
 
 #include "sim/eclipse.hpp"
 

@@ -70,8 +70,15 @@ if(GRAPEVINE_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# The target prefers the libraries that are installed with it (Packaging.cmake), also for what those need in turn.
+function(grapevine_use_private_libraries target)
+    set_target_properties(${target} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/grapevine" BUILD_WITH_INSTALL_RPATH ON)
+    target_link_options(${target} PRIVATE -Wl,--disable-new-dtags)
+endfunction()
+
+# Not for releases: mold keeps the imports of code that it has dropped, so they would need a newer glibc.
 find_program(GRAPEVINE_MOLD mold)
-if(GRAPEVINE_MOLD)
+if(GRAPEVINE_MOLD AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
     add_link_options(-fuse-ld=mold)
 endif()
 

@@ -1,5 +1,5 @@
-# Shell completion comes from the command itself, `grapevine completion SHELL`, asked when it is installed. In the
-# build folder grapevine-tools is beside it, so the scripts know the options of both programs.
+# Shell completion comes from the command itself, `grapevine completion SHELL`, asked when it is installed.
+# grapevine-tools knows the options of both programs.
 function(grapevine_install_completion target)
     set(folder "${PROJECT_BINARY_DIR}/completion")
     foreach(entry IN ITEMS bash|grapevine|bash-completion/completions zsh|_grapevine|zsh/vendor-completions
@@ -10,12 +10,9 @@ function(grapevine_install_completion target)
         list(GET entry 2 destination)
         install(CODE "
             file(MAKE_DIRECTORY \"${folder}/${shell}\")
-            execute_process(COMMAND \"$<TARGET_FILE:${target}>\" completion ${shell}
-                OUTPUT_FILE \"${folder}/${shell}/${file}\" RESULT_VARIABLE result ERROR_QUIET)
-            if(NOT result EQUAL 0)
-                file(REMOVE \"${folder}/${shell}/${file}\")
-            endif()" COMPONENT programs)
+            execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} \"$<TARGET_FILE:${target}>\" completion ${shell}
+                OUTPUT_FILE \"${folder}/${shell}/${file}\" COMMAND_ERROR_IS_FATAL ANY)" COMPONENT programs)
         install(FILES "${folder}/${shell}/${file}" DESTINATION "${CMAKE_INSTALL_DATADIR}/${destination}"
-            COMPONENT programs OPTIONAL)
+            COMPONENT programs)
     endforeach()
 endfunction()

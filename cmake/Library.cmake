@@ -34,6 +34,7 @@ add_library(grapevine::grapevine ALIAS grapevine)
 set_target_properties(grapevine PROPERTIES VERSION ${PROJECT_VERSION}
     SOVERSION "${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}" LINKER_LANGUAGE CXX)
 target_link_libraries(grapevine PRIVATE grapevine_flags ${library_external})
+grapevine_use_private_libraries(grapevine)
 # The public headers' Result is made of tl::expected.
 target_link_libraries(grapevine PUBLIC tl::expected)
 target_compile_features(grapevine INTERFACE cxx_std_20)
@@ -54,7 +55,7 @@ target_link_options(grapevine PRIVATE -Wl,-z,nodelete)
 add_library(grapevine_c SHARED EXCLUDE_FROM_ALL ${library_objects})
 set_target_properties(grapevine_c PROPERTIES LINKER_LANGUAGE CXX)
 target_link_libraries(grapevine_c PRIVATE grapevine_flags ${library_external})
-target_link_options(grapevine_c PRIVATE -static-libstdc++ -static-libgcc -Wl,--exclude-libs,ALL -Wl,-z,nodelete
+target_link_options(grapevine_c PRIVATE -static-libstdc++ -Wl,--exclude-libs,ALL -Wl,-z,nodelete
     "-Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/grapevine-c.map")
 
 set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/grapevine")
@@ -62,6 +63,7 @@ configure_package_config_file(packaging/grapevine-config.cmake.in "${PROJECT_BIN
     INSTALL_DESTINATION "${package_folder}")
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/grapevine-config-version.cmake"
     COMPATIBILITY SameMajorVersion)
+file(RELATIVE_PATH GRAPEVINE_PREFIX_FROM_PC "${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig" "${CMAKE_INSTALL_PREFIX}")
 configure_file(packaging/grapevine.pc.in "${PROJECT_BINARY_DIR}/grapevine.pc" @ONLY)
 
 install(TARGETS grapevine EXPORT grapevine-targets COMPONENT library
@@ -77,7 +79,8 @@ install(DIRECTORY scenarios DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COM
     FILES_MATCHING PATTERN "*.toml")
 install(DIRECTORY tests/nat_lab DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
     FILES_MATCHING PATTERN "*.py")
-install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT library)
+install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright COMPONENT programs)
+install(FILES CHANGELOG.md SECURITY.md DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs)
 
 include(Units)
 include(Packaging)

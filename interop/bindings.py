@@ -14,7 +14,7 @@ from harness import Failure
 
 ROOT = peers.HERE.parent
 CLIENTS = ("nats-py==2.17.0", "kafka-python==3.0.13", "pytest", "opentelemetry-api")
-PYTHON_CASES = ("readme", "worker_pool", "sensor")
+PYTHON_CASES = ("worker_pool", "sensor")
 # Debian's own tools need these. They are removed from the bare root, so that the wheel cannot use them.
 NOT_IN_BARE_ROOT = ("gnutls", "nettle", "hogweed", "gmp", "idn2", "unistring", "tasn1", "p11-kit", "stdc++")
 
@@ -57,14 +57,18 @@ def installed(_grapevine, wheels, _seed, _form):
         return examples(programs / "grapevine", PYTHON_CASES, GRAPEVINE_PYTHON=str(programs / "python"))
 
 
-def bare_root_parts():
+def bare_debian(name, codename, packages):
+    """The root of a minimal Debian, in the cache."""
     debootstrap, = engines.debian("debootstrap", "debootstrap")
     mirror = must("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: bookworm", "Created-By: Packages").split()
     if os.geteuid() != 0 or not mirror:
         raise peers.Unavailable("it needs root, and apt with a mirror of bookworm")
-    root = engines.fetched("bare-root", lambda folder: [debootstrap, "--variant=minbase", "--include=python3-venv", "bookworm",
-                                                        folder / "root", mirror[0]])
-    return root / "root", wheel("release"), engines.nats_programs()[0], engines.kafka_programs()
+    return engines.fetched(name, lambda folder: [debootstrap, "--variant=minbase", f"--include={packages}", codename,
+                                                 folder / "root", mirror[0]]) / "root"
+
+
+def bare_root_parts():
+    return bare_debian("bare-root", "bookworm", "python3-venv"), wheel("release"), engines.nats_programs()[0], engines.kafka_programs()
 
 
 def bare_root(grapevine, parts, _seed, _form):

@@ -1,4 +1,4 @@
-"""Unmodified servers and their own clients across three routers (sites.py). docs/recipes.md has the same settings."""
+"""Unmodified servers and their own clients across three routers (sites.py). Their settings are those of docs/guides/clusters.md."""
 
 import filecmp
 import os
@@ -12,7 +12,7 @@ from pathlib import Path
 import exact_bytes
 import peers
 from harness import Failure
-from sites import ROUTERS, Sites, pause, wait_for
+from sites import ROUTERS, Sites, example, pause, wait_for
 
 CHAOS_SECONDS = {"short": 60, "full": 600}
 KAFKA, NATS = "4.1.0", "2.15.2"
@@ -81,10 +81,7 @@ def jetstream(grapevine, programs, seed, form):
     client = "env", f"PYTHONPATH={library}", sys.executable, peers.HERE / "jetstream_client.py"
     with Sites(grapevine, nats=4222, route=6222) as sites:
         for k in ROUTERS:
-            sites.start(k, server, "--jetstream", "--store_dir", sites.at[k].home, "--name", f"site{k}", "--addr",
-                        f"127.0.1.{k}", "--cluster_name", "c", "--cluster", f"nats://127.0.1.{k}:6222",
-                        "--cluster_advertise", f"127.0.1.{k}:6222", "--routes",
-                        ",".join(f"nats://127.0.1.{other}:6222" for other in ROUTERS if other != k))
+            sites.start_example(k, "NATS at site 1", server)
         wait_for(lambda: sites.run(1, *client, "create", "127.0.1.1"), 90, "a stream with three replicas")
         return write_through_chaos(sites, seed, form, (*client, "write", "127.0.1.1"), r"(\d+)\n",
                                    (*client, "read", "127.0.1.2"))
@@ -96,10 +93,7 @@ def kafka(grapevine, java, seed, form):
     with Sites(grapevine, kafka=9092, kraft=9093) as sites:
         for k in ROUTERS:
             settings = sites.at[k].home / "server.properties"
-            settings.write_text(f"process.roles=broker,controller\nnode.id={k}\nlog.dirs={sites.at[k].home}/data\n"
-                                f"listeners=PLAINTEXT://127.0.1.{k}:9092,CONTROLLER://127.0.1.{k}:9093\n"
-                                "controller.listener.names=CONTROLLER\nmin.insync.replicas=2\n"
-                                "controller.quorum.voters=1@127.0.1.1:9093,2@127.0.1.2:9093,3@127.0.1.3:9093\n")
+            settings.write_text(example("server.properties", k) + f"log.dirs={sites.at[k].home}/data\n")
             sites.run(k, *java, "kafka.tools.StorageTool", "format", "-t", "Z3JhcGV2aW5lLXRlc3QtMQ", "-c", settings)
         for k in ROUTERS:
             sites.start(k, *java, "kafka.Kafka", sites.at[k].home / "server.properties")
@@ -114,11 +108,7 @@ def etcd(grapevine, programs, _seed, _form):
     server, client = programs
     with Sites(grapevine, etcd=2379, raft=2380) as sites:
         for k in ROUTERS:
-            own = f"http://127.0.1.{k}"
-            sites.start(k, server, "--name", f"site{k}", "--data-dir", sites.at[k].home / "data",
-                        "--listen-client-urls", f"{own}:2379", "--advertise-client-urls", f"{own}:2379",
-                        "--listen-peer-urls", f"{own}:2380", "--initial-advertise-peer-urls", f"{own}:2380",
-                        "--initial-cluster", ",".join(f"site{n}=http://127.0.1.{n}:2380" for n in ROUTERS))
+            sites.start_example(k, "etcd at site 1", server)
         for k in ROUTERS:
             wait_for(lambda k=k: sites.run(k, client, "--endpoints", f"127.0.1.{k}:2379", "put", f"key{k}", k), 60, "a put")
         for k in ROUTERS:
@@ -143,7 +133,7 @@ def postgres(grapevine, programs, _seed, _form):
         start(1)
         wait_for(lambda: ask(1, "select 1"), 30, "the primary")
         sites.run(2, folder / "pgbench", *primary, "-i")
-        sites.run(3, *nobody, folder / "pg_basebackup", *primary, "-R", "-c", "fast", "-D", f"{data}/3")
+        sites.run(3, *nobody, "sh", "-c", f"PATH={folder} " + example("At site 3").replace("replica", f"{data}/3"))
         start(3)
         report = sites.run(2, folder / "pgbench", *primary, "-N", "-c", 64, "-t", 50)
         wait_for(lambda: ask(3, "select count(*) from pgbench_history") == "3200", 60, "the replica has all transactions")
@@ -162,7 +152,8 @@ def ssh(grapevine, programs, _seed, _form):
                         f"AuthorizedKeysFile={key}.pub", "-o", "StrictModes=no")
         login = client, "-F", "/dev/null", "-i", str(key), "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null"
         wait_for(lambda: all(sites.run(2, *login, f"127.0.1.{k}", "echo") for k in (1, 3)), 30, "a login")
-        session = sites.start(2, "timeout", 180, *login, f"-oProxyCommand={grapevine} dial m.site3/ssh", "site3",
+        (settings := sites.folder / "config").write_text(example("~/.ssh/config").replace("grapevine", grapevine))
+        session = sites.start(2, "timeout", 180, *login, "-F", settings, "m.site3",
                               "echo before; cat", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         session.stdout.readline()
         transfer = sites.start(2, "timeout", 180, rsync, "-e", " ".join(login), "--inplace", "--bwlimit=2m", source, f"127.0.1.1:{copy}")

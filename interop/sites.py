@@ -1,13 +1,15 @@
-"""Three sites behind three routers of the NAT lab, joined by forwards as docs/recipes.md describes.
+"""Three sites behind three routers of the NAT lab, joined by forwards as docs/guides/clusters.md describes.
 
 Site k has the address 127.0.1.k on every host. The third site has no UDP, so only the relay leads there.
 """
 
 import random
+import re
 import select
 import subprocess
 import sys
 import time
+import tomllib
 from pathlib import Path
 
 from harness import Failure
@@ -18,6 +20,14 @@ import nat_lab  # noqa: E402
 from nat_lab.nodes import Node  # noqa: E402
 
 ROUTERS = {1: "port-restricted", 2: "symmetric", 3: "no-udp"}
+
+
+def example(title, k=1):
+    """A block of the guide. It is for site 1, so sites 1 and k change places."""
+    page = (Path(__file__).resolve().parent.parent / "docs/guides/clusters.md").read_text()
+    text = re.search(rf'^```\w+ title="{re.escape(title)}"\n(.*?)^```', page, re.MULTILINE | re.DOTALL)[1]
+    other = {"1": str(k), str(k): "1"}
+    return re.sub(r"(?<=127\.0\.1\.)\d|(?<=site)\d|(?<=id=)\d|\d(?=@)", lambda digit: other.get(digit[0], digit[0]), text)
 
 
 def pause(seconds):
@@ -55,14 +65,17 @@ class Sites(nat_lab.Lab):
     def start_node(self, k):
         words = ["--type", f"site{k}", "--seed", self.nodes[0].ticket] if k else ["--type", "gateway", "--serve-relay"]
         for name, port in self.ports.items() if k else ():
-            words += ["--expose", f"{name}=127.0.1.{k}:{port}", "--allow", f"{name}=m"]
-            for other in ROUTERS.keys() - {k}:
-                words += ["--forward", f"127.0.1.{other}:{port}=m.site{other}/{name}"]
+            settings = tomllib.loads(example("settings.toml", k).replace("route", name).replace("6222", str(port)))
+            words += [f"--{key}={value}" for key, values in settings.items() for value in values]
         self.nodes[k] = Node(self.grapevine, self.at[k], "--mesh", "m", *words).wait_ready()
 
     def start(self, k, *command, **more):
         with (self.at[k].home / "server.log").open("ab") as log:
             return self.at[k].popen(command, **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **more})
+
+    def start_example(self, k, title, program):
+        """`program` is the path of the example's command."""
+        return self.start(k, "sh", "-c", f"PATH={Path(program).parent} exec {example(title, k)}", cwd=self.at[k].home)
 
     def run(self, k, *command):
         done = self.at[k].run(["timeout", "180", *command], stdin=subprocess.DEVNULL, capture_output=True, text=True)

@@ -23,7 +23,7 @@ struct ClosedYearConfig {
     std::uint64_t seed = 1;
     std::size_t nodes = 100;
     std::size_t days = 365;
-    bool has_grace = true;  // Without one, a sleeper must be found to be shut out.
+    bool has_grace = true;                           // Without one, a sleeper must be found to be shut out.
     std::function<void(std::size_t days)> on_day{};  // Told after each whole day how many have passed.
 };
 

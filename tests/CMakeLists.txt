@@ -53,7 +53,7 @@ foreach(source IN LISTS scripts)
         ENVIRONMENT "${GRAPEVINE_TEST_ENVIRONMENT};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 # Those that take a minute or more begin first, so that none of them is left alone at the end.
-foreach(name IN ITEMS console_pages faults nat_mesh console_churn console python ledger supervisor chaos chaos_kernel discovery)
+foreach(name IN ITEMS console_pages manual faults nat_mesh console_churn console python ledger supervisor chaos chaos_kernel discovery)
     set_tests_properties(tests_${name} PROPERTIES COST 100)
 endforeach()
 # Four minutes alone, and up to ten beside other tests. Each of its parts has a deadline of its own.
@@ -63,7 +63,7 @@ set_tests_properties(tests_console_pages PROPERTIES TIMEOUT ${timeout})
 set_tests_properties(tests_attack tests_chaos tests_nat_troubles PROPERTIES LABELS "process;long")
 if(GRAPEVINE_SANITIZE)  # The sanitizers cannot start in the sandbox of the units.
     set_tests_properties(tests_systemd PROPERTIES DISABLED ON)
-    set_tests_properties(tests_python tests_examples PROPERTIES DISABLED ON)  # Nor in programs that were built without.
+    set_tests_properties(tests_python tests_examples tests_manual PROPERTIES DISABLED ON)  # Nor in programs that were built without.
 endif()
 # They measure.
 set_tests_properties(tests_bench PROPERTIES RUN_SERIAL ON)

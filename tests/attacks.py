@@ -4,8 +4,7 @@
     GRAPEVINE_BIN_DIR=build/release/bin tests/attacks.py [--strength 10] [--networks 1] [--faults] [ATTACK...]
 
 In each attack a newcomer joins and a node publishes 70 times. With --faults (root), 5 % of all packets are lost, in a
-network namespace of its own, and one of two more nodes is killed and started again every 5 s. docs/security.md has the
-results."""
+network namespace of its own, and one of two more nodes is killed and started again every 5 s."""
 
 import argparse
 import contextlib

@@ -12,7 +12,6 @@ import hashlib
 import json
 import os
 import random
-import re
 import shutil
 import socket
 import subprocess
@@ -20,7 +19,6 @@ import sys
 from pathlib import Path
 
 import cli_support as cli
-from join_support import Hosts
 
 EXAMPLES, LIB = Path("examples").resolve(), cli.BIN.parent.resolve() / "lib"
 PYTHON = os.environ.get("GRAPEVINE_PYTHON", sys.executable)
@@ -83,20 +81,6 @@ def rust(home):
             assert example.line(30) == "acme/orders before"
             ask(home, "pub", "acme/orders", "after")
             assert example.line(30) == "acme/orders after"
-
-
-def readme(home):
-    def run(page, placeholder, value, lines=("b'hello'", "acme/orders b'one bicycle'")):
-        program = re.search(r"```python\n(.*?)```", Path(page).read_text(), re.DOTALL)[1]
-        (home / "main.py").write_text(program.replace(placeholder, value))
-        with cli.Program(home, "-u", home / "main.py", program=PYTHON, env=ENV) as example:
-            assert tuple(example.line(30) for _ in lines) == lines, page
-
-    with broker(home) as ticket:
-        run("python/README.md", "endpointab...", ticket)
-    with Hosts(home) as hosts:
-        run("docs/tutorial.md", "gvinvite...", hosts.init("mesh1", "--type", "broker").say("invite", "--type", "worker"))
-        run("README.md", "gvinvite...", hosts.init("home").say("invite"), ("b'hello'",))
 
 
 def worker_pool(home):
@@ -201,4 +185,4 @@ if __name__ == "__main__":
         os.environ["GRAPEVINE_ALONE"] = "1"
         os.execvp("unshare", ["unshare", "--net", *["--map-root-user"] * (os.geteuid() != 0), "sh", "-c",
                               'PATH=$PATH:/usr/sbin ip link set lo up && exec "$@"', "-", sys.executable, *sys.argv])
-    sys.exit(cli.main([globals()[name] for name in sys.argv[1:] or ["c", "readme", "worker_pool", "sensor"]]))
+    sys.exit(cli.main([globals()[name] for name in sys.argv[1:] or ["c", "worker_pool", "sensor"]]))

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Three hosts behind three routers, one without UDP, join one closed mesh with one command each, and are there again
-after a reboot. The program is that of the Debian package, if this build can make one."""
+after a reboot. The program is that of the Debian package: unpacked from this build, or as $GRAPEVINE_INSTALLED names it,
+which interop/release.py has installed in a bare Debian."""
 
 import itertools
+import os
 import shutil
 import subprocess
 import sys
@@ -23,7 +25,9 @@ class Command(Node):
 
 
 def packaged(home):
-    if not (cli.BIN.parent / "CPackConfig.cmake").exists() or not shutil.which("dpkg-shlibdeps"):
+    if installed := os.environ.get("GRAPEVINE_INSTALLED"):
+        return installed
+    if not (cli.BIN.parent / "CPackConfig.cmake").exists() or not shutil.which("dpkg-deb"):
         return cli.BIN / "grapevine"
     subprocess.run(["cpack", "-G", "DEB", "-B", home], cwd=cli.BIN.parent, stdout=subprocess.DEVNULL, check=True)
     subprocess.run(["dpkg-deb", "-x", next(home.glob("grapevine_*.deb")), home / "root"], check=True)

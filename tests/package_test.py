@@ -33,7 +33,7 @@ def holds_what_it_should(home):
         assert "./usr/local" not in files and "/registry" not in files, files
     depends = output("dpkg-deb", "-f", packages["grapevine"], "Depends")
     assert all(library in depends for library in ("libc6", "libgnutls30", "libsodium23")), depends
-    assert "sqlite" not in depends and "grapevine-tools" not in depends, depends
+    assert not any(name in depends for name in ("sqlite", "ngtcp2", "grapevine-tools")), depends
     version = output("dpkg-deb", "-f", packages["grapevine"], "Version").strip()
     depends = output("dpkg-deb", "-f", packages["grapevine-tools"], "Depends")
     assert "libsqlite3-0" in depends and f"grapevine (= {version})" in depends, depends
@@ -41,6 +41,8 @@ def holds_what_it_should(home):
     output("dpkg-deb", "-x", packages["grapevine"], root)
     unit = (root / "usr/lib/systemd/system/grapevine@.service").read_text()
     assert "ExecStart=/usr/bin/grapevine node\n" in unit and str(home) not in unit, unit
+    loaded = [line for line in output("ldd", root / "usr/bin/grapevine").splitlines() if "ngtcp2" in line]
+    assert len(loaded) == 2 and all(str(root) in line for line in loaded), loaded
     assert "/iroh-gossip/1" in output(root / "usr/bin/grapevine", "--version")
     assert not [path for path in TOOLS if (root / path).exists()]
     assert "--per-mesh" in (root / "usr/share/bash-completion/completions/grapevine").read_text(), "options of up"
@@ -62,7 +64,7 @@ def both_packages_run_a_mesh(home, root, tools):
 
 
 if __name__ == "__main__":
-    if not (BUILD / "CPackConfig.cmake").exists() or not shutil.which("dpkg-shlibdeps"):
-        print("skipped: this build folder makes no packages, or dpkg-dev is not installed")
+    if not (BUILD / "CPackConfig.cmake").exists() or not shutil.which("dpkg-deb"):
+        print("skipped: this build folder makes no packages, or dpkg is not installed")
         sys.exit(77)
     sys.exit(cli.main([holds_what_it_should]))

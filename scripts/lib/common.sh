@@ -82,6 +82,17 @@ show_failure() {
     exit 1
 }
 
+# python_tools NAME REQUIREMENT...: installs them once into the virtual environment build/NAME.
+python_tools() {
+    local name=$1 folder=$ROOT/build/$1
+    shift
+    if [[ -f $folder/installed && $(<"$folder/installed") == "$*" ]]; then return; fi
+    say "installing $*"
+    run_logged "making a virtual environment" "$(log_file "$name")" python3 -m venv "$folder"
+    run_logged "installing tools" "$(log_file "$name")" "$folder/bin/pip" install "$@"
+    echo "$*" >"$folder/installed"
+}
+
 # configure PRESET: once, and again where CMake's own files changed (ninja sees to that).
 configure() {
     if [[ -f $ROOT/build/$1/build.ninja ]]; then return; fi

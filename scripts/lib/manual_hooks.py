@@ -1,33 +1,20 @@
-"""Hooks of MkDocs: pages that come from elsewhere than docs/, and links to the sources, which the site does not have."""
+"""Hooks of MkDocs: parts that come from elsewhere than docs/, and links to the sources, which the site does not have."""
 
 import logging
 import os
 import re
-import subprocess
 from pathlib import Path
 
 from mkdocs.structure.files import File
+
+import manual_reference  # MkDocs puts this folder on the path.
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 PYTHON = ROOT / "python/README.md"
 
 
-def help_of(*words):
-    return subprocess.check_output([os.environ["GRAPEVINE_PROGRAM"], *words, "--help"], text=True, env={"COLUMNS": "90"})
-
-
-def commands_page():
-    page = ["# Commands\n\nThis is what `grapevine COMMAND --help` prints."]
-    for title, rows in re.findall(r"^(?!Options)([A-Z].*):\n((?:  .*\n)+)", help_of(), re.MULTILINE):
-        page.append(f"## {title}")
-        for name in re.findall(r"^  ([a-z][a-z -]*?)  ", rows, re.MULTILINE):
-            page.append(f"### grapevine {name}\n\n```text\n{help_of(*name.split())}```")
-    return "\n\n".join(page)
-
-
 def on_files(files, config):
-    files.append(File.generated(config, "commands.md", content=commands_page()))
-    files.append(File.generated(config, "python.md", content=PYTHON.read_text()))
+    files.append(File.generated(config, "python.md", content=PYTHON.read_text() + "\n<!-- generated: python -->"))
     return files
 
 
@@ -38,11 +25,13 @@ def on_page_markdown(markdown, page, **_):
         target = (folder / link[2].partition("#")[0]).resolve()
         if target == PYTHON:
             return f"[{link[1]}]({os.path.relpath(ROOT / 'docs/python.md', folder)})"
-        if target.is_relative_to(ROOT / "docs") and target.name != "status.md":
+        if target.is_relative_to(ROOT / "docs"):
             return link[0]
         if not target.exists():
             logging.getLogger("mkdocs").warning("%s: the link to %s is dead", page.file.src_uri, link[2])
         path = f"`{target.relative_to(ROOT)}`"
         return path if link[1].strip("`") in path else f"{link[1]} ({path})"
 
-    return re.sub(r"\[([^][]+)\]\((\.\./[^)]+)\)", rewrite, markdown)
+    markdown = re.sub(r"\[([^][]+)\]\((\.\./[^)]+)\)", rewrite, markdown)
+    markdown = re.sub(r"<!-- test: .*? -->\n", "", markdown)
+    return re.sub(r"<!-- generated: (\w+) -->", lambda part: "\n\n".join(getattr(manual_reference, part[1])()), markdown)

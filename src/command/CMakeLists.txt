@@ -6,4 +6,4 @@ endif()
 # The target cannot be called like the library, so the file is named here.
 grapevine_program(grapevine_program main.cpp programs LINK grapevine_command)
 set_target_properties(grapevine_program PROPERTIES OUTPUT_NAME grapevine)
-grapevine_install_completion(grapevine_program)
+grapevine_install_completion(grapevine-tools)

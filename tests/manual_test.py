@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""The README, the tutorials and the guides, typed from their own text on hosts behind routers (manual_support.py).
+
+Usage: manual_test.py [PAGE...]     For one page, it shows what the commands have printed.
+"""
+
+import os
+import re
+import sys
+from pathlib import Path
+
+import cli_support as cli
+import nat_lab
+from manual_support import ROOT, STEP, Reader
+
+HERE = ["README.md", "docs/demo.md", "docs/tutorial.md", "docs/embedding.md", "python/README.md",
+        *(f"docs/guides/{name}.md" for name in ("sensor", "workers", "relayed", "stolen", "peering"))]
+# These need a release or other servers. `scripts/interop` with this scenario runs them.
+ELSEWHERE = {"docs/install.md": "packaged", "docs/guides/service.md": "packaged", "docs/guides/containers.md": "packaged",
+             "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine"}
+BY_CI = {"In the sources"}  # scripts/up and scripts/test
+ROUTERS = {"server": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.
+LIB = cli.BIN.parent.resolve() / "lib"
+
+
+def environment(home):
+    """What an installation gives: the command, the Python package, and the library for pkg-config."""
+    (home / "grapevine.pc").write_text(f"Name: grapevine\nDescription:\nVersion: 0\nCflags: -I{ROOT}/include\n"
+                                       f"Libs: -L{LIB} -Wl,-rpath,{LIB} -lgrapevine\n")
+    (home / "python3").symlink_to(sys.executable)
+    return {"PATH": f"{cli.BIN.resolve()}:{home}:{os.environ['PATH']}", "PKG_CONFIG_PATH": str(home), "PYTHONUNBUFFERED": "1",
+            "PYTHONPATH": str(ROOT / "python"), "GRAPEVINE_LIBRARY": str(LIB / "libgrapevine.so")}
+
+
+class Host:
+    def __init__(self, lab, name, env):
+        kind = ROUTERS.get(name, "port-restricted")
+        self.host = (lab.site(f"net-{name}", kind, delay=0.005) if kind else lab).host(name)
+        self.home, self.unplug, self.plug, self.env = self.host.home, self.host.unplug, self.host.plug, env
+
+    def popen(self, command, **options):
+        return self.host.popen(command, env=self.env, **options)
+
+
+def case_of(page):
+    def case(home):
+        env = environment(home)
+        with nat_lab.Lab() as lab, Reader(lambda name: Host(lab, name, env)) as reader:
+            reader.follow(page, BY_CI)
+            if len(sys.argv) == 2:
+                print(reader.printed)
+    case.__name__ = page
+    return case
+
+
+def no_example_is_left_out(_home):
+    navigation = (ROOT / "mkdocs.yml").read_text().partition("- Tutorials:")[2].partition("- Concepts:")[0]
+    pages = {"README.md", "python/README.md", *(f"docs/{name}" for name in re.findall(r"[\w/-]+\.md", navigation))}
+    assert pages == {*HERE, *ELSEWHERE}, pages ^ {*HERE, *ELSEWHERE}
+    for page in pages:
+        rest = STEP.sub("", (ROOT / page).read_text())
+        assert not re.search(r"^```(?!text$|$)|^ *(sudo )?grapevine [a-z]", rest, re.MULTILINE), f"{page} has an example without a title"
+
+
+if __name__ == "__main__":
+    if reason := nat_lab.why_not():
+        print("skipped:", reason)
+        sys.exit(77)
+    pages = [str(Path(page)) for page in sys.argv[1:]]
+    sys.exit(cli.main([*map(case_of, pages)] or [no_example_is_left_out, *map(case_of, HERE)]))

@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+"""The files of a release, as the manual installs and runs them. `scripts/interop packaged` runs this, with the variables
+that interop/packaged.py names.
+
+Usage: packaged.py CASE...
+"""
+
+import contextlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import cli_support as cli
+import nat_lab
+from join_support import LOOPBACK, Hosts, meet
+from manual_support import ROOT, Reader
+from manual_test import Host, environment
+
+RELEASE = Path(os.environ["RELEASE"])
+PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+QEMU = "qemu-aarch64-static"
+
+
+def output(*words, **options):
+    done = subprocess.run(list(map(str, words)), capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, f"{words}: {done.stdout[-2000:]}{done.stderr[-2000:]}"
+    return done.stdout
+
+
+def file(pattern):
+    found, = RELEASE.glob(pattern)
+    return found
+
+
+def copy_release(folder):
+    output("cp", file("SHA256SUMS"), *RELEASE.glob("*_amd64.deb"), file("*-amd64.tar.gz"), file("*_x86_64.whl"), folder)
+
+
+class Machine:
+    """A bare Debian whose systemd runs, on a host of the lab. Its home folder has the release; all else is in memory."""
+
+    def __init__(self, stack, lab, name):
+        host = Host(lab, name, {"SYSTEMD_NSPAWN_LOCK": "0"})
+        self.home = host.home
+        copy_release(self.home)
+        self.nspawn = host.popen(["systemd-nspawn", "--directory", os.environ["BARE_ROOT"], "--volatile=overlay", f"--bind={self.home}:/root",
+                                  f"--machine={lab.folder.name.replace('_', '')}-{name}", "--boot", "--register=no", "--keep-unit", "--quiet"],
+                                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        stack.callback(self.power_off)
+        cli.wait_until(self.first_process, 30, "systemd-nspawn starts")
+        cli.wait_until(lambda: self.run("systemctl is-system-running")[1].strip() in ("running", "degraded"), 60, "it has booted", 300)
+
+    def first_process(self):
+        for pid in Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
+            with contextlib.suppress(OSError):
+                if Path(f"/proc/{pid}/comm").read_text() == "systemd\n":
+                    return int(pid)
+        return None
+
+    def power_off(self):
+        if pid := self.first_process():
+            os.kill(pid, signal.SIGKILL)
+        self.nspawn.wait(30)
+
+    def popen(self, command, cwd=None, **options):  # That is always the home folder.
+        return subprocess.Popen(["nsenter", f"--target={self.first_process()}", "--all", "--root", "env", "-i", "-C", "/root",
+                                 "HOME=/root", f"PATH={PATH}", *command], **options)
+
+    def run(self, line):
+        process = self.popen(["bash", "-c", line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        printed = process.communicate(timeout=120)[0]
+        return process.returncode, printed
+
+    def say(self, line):
+        code, printed = self.run(line)
+        assert code == 0, f"{line}: {printed}"
+        return printed
+
+
+def installs(_home):
+    with nat_lab.Lab() as lab, contextlib.ExitStack() as stack:
+        machines = {name: Machine(stack, lab, name.lower()) for name in ("Debian", "Linux", "Python")}
+        machines["Python"].say("apt-get install -y python3-venv")
+        with Reader(machines.get) as reader:
+            reader.follow("docs/install.md")
+        machines["Debian"].say("apt-get install -y ./libgrapevine-dev_*_amd64.deb && ! ldd /usr/lib/libgrapevine.so | grep 'not found'")
+        loaded = machines["Linux"].say("ldd /usr/local/bin/grapevine-tools")
+        assert sum("=>" in line and "/lib/grapevine/" not in line for line in loaded.splitlines()) == 3, loaded
+        for name in ("Debian", "Linux"):
+            assert '"converged":true' in machines[name].say("grapevine up --for 5s --json")
+        machines["Linux"].say("printf 'MESH_ID=m\\nMESH_NODE_TYPE=t\\n' | install -D /dev/stdin /etc/grapevine/default.env && "
+                              "systemctl start grapevine@default && grapevine health")
+        machines["Python"].say("""venv/bin/python -c 'import grapevine.blocking as b; b.Node(mesh="m", type="t").__enter__()'""")
+
+
+def serves_and_upgrades(home):
+    """Until there is an earlier release, the package before is this one with a lower version."""
+    output("dpkg-deb", "--raw-extract", file("grapevine_*_amd64.deb"), home / "before")
+    output("sed", "-i", "s/^Version: .*/&~before/", home / "before/DEBIAN/control")
+    output("dpkg-deb", "-Znone", "--build", home / "before", home / "before.deb")
+    with nat_lab.Lab() as lab, contextlib.ExitStack() as stack:
+        machines = {name: Machine(stack, lab, name) for name in ("server", "home")}
+        for machine in machines.values():
+            shutil.copy(home / "before.deb", machine.home)
+            machine.say("apt-get install -y ./before.deb")
+        with Reader(machines.get) as reader:
+            reader.follow("docs/guides/service.md")
+            names = {word.rstrip(":") for word in reader.printed.split() if word.startswith("home.hub.")}
+            assert len(names) == 1, f"the upgrade has changed the name: {names}"
+        assert "before" not in machines["server"].say("dpkg-query -W grapevine")
+        machines["home"].say("apt-get remove -y grapevine && ! systemctl is-active grapevine@default && "
+                             "! ls /etc/systemd/system/*.wants/grapevine* && ls /var/lib/grapevine/default/key")
+
+
+def joins_behind_routers(home):
+    root = home / "root"
+    output("cp", "-a", os.environ["BARE_ROOT"], root)
+    copy_release(root / "root")
+    output("chroot", root, "sh", "-c", "cd ~root && apt-get install -y ./grapevine_*_amd64.deb")
+    (program := home / "grapevine").write_text(f"""#!/bin/sh
+exec unshare --mount sh -c 'for d in tmp proc dev sys; do mount --rbind /$d {root}/$d; done; exec chroot {root} /usr/bin/grapevine "$@"' - "$@"
+""")
+    program.chmod(0o755)
+    output(sys.executable, ROOT / "tests/nat_join_test.py", env=dict(os.environ, GRAPEVINE_INSTALLED=str(program), TMPDIR="/tmp"))
+
+
+def containers(home):
+    """Podman stands for Docker and Kubernetes, and keeps all that it has in `home`."""
+    examples, tools = ROOT / "packaging/containers", Path(os.environ["CONTAINER_TOOLS"])
+    output(tools / "check-jsonschema", "--builtin-schema", "vendor.compose-spec", examples / "compose.yaml")
+    output(tools / "kubernetes-validate", "--strict", examples / "kubernetes.yaml")
+    # Podman would ask for higher limits than its own, and for timers of systemd.
+    (home / "containers.conf").write_text('[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n')
+    env = dict(environment(home), CONTAINERS_CONF=str(home / "containers.conf"), DISABLE_HC_SYSTEMD="true")
+    podman = (f"{shutil.which('podman')} --root {home}/images --runroot {home}/run --tmpdir {home}/tmp --storage-driver vfs "
+              "--cgroup-manager cgroupfs --events-backend none")
+    for name, text in (("podman", f'exec {podman} "$@"'),
+                       ("docker", f'if [ $1 = compose ]; then shift; exec {tools}/podman-compose "$@"; fi; exec podman "$@"'),
+                       ("kubectl", r"""printf '{"token":"%s"}' $(grep -o 'gvinvite[a-z0-9]*' $3 | tr -d '\n' | base64 -w0) |
+                        podman secret create grapevine - && podman kube play --network host $5""")):
+        (home / name).write_text(f"#!/bin/sh\n{text}\n")
+        (home / name).chmod(0o755)
+    with nat_lab.Lab() as lab, Reader(lambda name: Host(lab, name, env)) as reader:
+        reader.callback(subprocess.run, [home / "podman", "system", "reset", "--force"], check=False)
+        output("cp", *examples.iterdir(), file("*-amd64-image.tar.gz"), reader.host("home").home)
+        reader.follow("docs/guides/containers.md")
+        for probe in ("status --timeout 5s", "health"):
+            reader.type(reader.host("home"), f"podman exec grapevine-pod-0-grapevine grapevine {probe}")
+
+
+def arm64(home):
+    """The tarball joins a mesh of x86-64 nodes, and simulates the same run. The package and the wheel start."""
+    output("tar", "-xzf", file("*-linux-arm64.tar.gz"), "-C", home, "--strip-components=1")
+    with Hosts(home) as hosts:
+        hub, pi = hosts.init(), hosts.new()
+        meet(hub, pi.start("join", hub.say("invite", "--type", "pi"), *LOOPBACK, program=home / "bin/grapevine", under=[QEMU]))
+        assert hub.say("request", "home.pi", "grüße") == "grüße"
+        pi.say("pub", "acme/orders", "one bicycle")
+        assert hub.say("sub", "acme/**", "--from", "start", "--count", "1") == "one bicycle"
+        python = Path(os.environ["ARM64_PYTHON"])
+        output(sys.executable, "-m", "zipfile", "--extract", file("*_aarch64.whl"), home / "wheel")
+        program = ("import sys, grapevine.blocking as b\nwith b.Node(token=sys.argv[1], bind='127.0.0.1:0') as node:\n"
+                   " print(node.request('home.hub', b'hello', timeout=30))")
+        assert "b'hello'" in output(QEMU, python / "usr/bin/python3.11", "-c", program, hub.say("invite"), env={
+            "PATH": PATH, "PYTHONHOME": python / "usr", "PYTHONPATH": home / "wheel", "LD_LIBRARY_PATH": python / "lib/aarch64-linux-gnu"})
+    runs = [json.loads(output(*program, "sim", ROOT / "scenarios/churn.toml", "--seed", 7, "--json").splitlines()[0])
+            for program in ([QEMU, home / "bin/grapevine-tools"], [cli.BIN / "grapevine"])]
+    assert runs[0]["trace_hash"] == runs[1]["trace_hash"], runs
+    output("apt-get", "install", "--simulate", file("grapevine_*_arm64.deb"), file("grapevine-tools_*_arm64.deb"))
+    output("dpkg-deb", "-x", file("grapevine_*_arm64.deb"), home / "package")
+    output("mkdir", home / "image")
+    output("sh", "-c", f"tar -xzOf {file('*-arm64-image.tar.gz')} --wildcards '*.tar' | tar -x -C {home}/image")
+    for words in ([home / "package/usr/bin/grapevine"], ["-L", home / "image", home / "image/usr/local/bin/grapevine"]):
+        assert "grapevine" in output(QEMU, *words, "--version")
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([globals()[name] for name in sys.argv[1:]]))
