@@ -8,6 +8,7 @@ import json
 import os
 import platform
 import re
+import signal
 import statistics
 import subprocess
 import sys
@@ -64,7 +65,7 @@ SECTIONS = [
     Section("A forwarded port", "One connection for 5 s, over a link of 200 Mbit/s with a round trip of 40 ms, without loss and with 1 % each way.",
             "forward.py --rtt 40 --loss 0 1 --seconds 5 --carriers tcp grapevine ssh nebula dumbpipe",
             [Row("forward, Mbit/s", MORE, "40ms_0pc_{}_mbit", TUNNELS), Row("forward with loss, Mbit/s", MORE, "40ms_1pc_{}_mbit", TUNNELS),
-             Row("forward, CPU s/GB", LESS, "40ms_0pc_{}_cpu_s_per_gb", TUNNELS[1:])]),
+             Row("CPU time of a forward, s/GB", LESS, "40ms_0pc_{}_cpu_s_per_gb", TUNNELS[1:])]),
     Section("Events", "Events a second from one publisher to each subscriber, on loopback. grapevine syncs them to disk, signs and encrypts them. "
             "JetStream writes them to a file without waiting for a sync. NATS and Zenoh do none of that.",
             "events.py --bytes 100 65536 --subscribers 1 8 --catch-up",
@@ -157,6 +158,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
     count, load = parser.parse_args().rounds, os.getloadavg()[0]
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # In a background job, the nodes would ignore it.
     results = [[] for _ in SECTIONS]
     for turn in range(count):
         for section, rounds in zip(SECTIONS, results):
