@@ -59,7 +59,9 @@ def no_example_is_left_out(_home):
     assert pages == {*HERE, *ELSEWHERE}, pages ^ {*HERE, *ELSEWHERE}
     for page in pages:
         rest = STEP.sub("", (ROOT / page).read_text())
-        assert not re.search(r"^```(?!text$|$)|^ *(sudo )?grapevine [a-z]", rest, re.MULTILINE), f"{page} has an example without a title"
+        for language, text in re.findall(r"^```(.*?)\n(.*?)^```$", rest, re.MULTILINE | re.DOTALL):
+            assert language == "text" and not re.search(r"^(\$ )?grapevine [a-z]", text, re.MULTILINE), f"{page}: no title: {text}"
+        assert not re.search(r"^    \S", rest, re.MULTILINE), f"{page} has an indented example"
 
 
 if __name__ == "__main__":
