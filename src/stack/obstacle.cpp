@@ -38,8 +38,8 @@ std::string why_relayed(const Obstacle& obstacle) {
         case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default:
-            return "the cause is not known: " + no_answer_from(obstacle.tried) +
-                   "; `grapevine netcheck` on both hosts may tell";
+            return "a NAT or a firewall drops UDP between the two, and `grapevine netcheck` on both may tell which; " +
+                   no_answer_from(obstacle.tried);
     }
 }
 
