@@ -29,7 +29,8 @@ struct Effort {
     std::size_t datagrams = 0;  // Sent.
 };
 // More than this is a fault of the run: some input feeds itself. The most that 20,000 workloads did was a tenth of it.
-inline constexpr Effort kEffortMax{{}, 2000, 20'000, 20'000};
+// A node that was paused also takes a turn for each packet in its socket buffer.
+inline constexpr Effort kEffortMax{{}, 2000 + kSocketBufferMax, 20'000, 20'000};
 
 inline constexpr base::Duration kRelayClosedNotice = std::chrono::milliseconds(100);
 inline constexpr base::Duration kRelaySilentNotice = std::chrono::seconds(20);  // As src/relay/README.md says.
