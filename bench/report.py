@@ -76,8 +76,7 @@ SECTIONS = [
                 ("round trip, µs", LESS, "round_trip_us"), ("requests, 1/s", MORE, "requests_per_s"), ("events, 1/s", MORE, "events_per_s"))]),
     Section("A relay", "Datagrams of 1,200 bytes between two clients. The floor copies bytes between two TCP connections.",
             "relay.py --without-iroh --rounds 1 --seconds 1 --clients 1000 --idle 0 --hostile 0",
-            [Row("relay, MB/s", MORE, "{}_batches_mb_per_s", ("floor",)), Row("relay, one way, µs", LESS, "{}_one_way_us_p50", ("floor",)),
-             Row("memory of an idle client, KiB", LESS, "{}_idle_client_kib")]),
+            [Row("relay, MB/s", MORE, "{}_batches_mb_per_s", ("floor",)), Row("relay, one way, µs", LESS, "{}_one_way_us_p50", ("floor",))]),
 ]
 
 
