@@ -13,7 +13,7 @@ namespace grapevine::admission {
 
 namespace {
 
-std::string quoted(std::string_view text) {
+std::string quote(std::string_view text) {
     return "'" + base::printable(text) + "'";
 }
 
@@ -45,11 +45,11 @@ std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, 
         return Denial{cause, "ticket " + std::to_string(ticket.serial) + ": " + why};
     };
     if (ticket.mesh != rules.mesh)
-        return deny(Cause::other_mesh, "is for mesh " + quoted(ticket.mesh) + ", not " + quoted(rules.mesh));
+        return deny(Cause::other_mesh, "is for mesh " + quote(ticket.mesh) + ", not " + quote(rules.mesh));
     if (ticket.node != applicant.id)
         return deny(Cause::other_node, "is for node " + ticket.node.short_hex() + ", not " + applicant.id.short_hex());
     if (!admits(ticket, applicant.wanted)) return deny(Cause::wrong_use, "is a visitor's, not a member's");
-    if (!admits(ticket, applicant)) return deny(Cause::wrong_type, "is not for type " + quoted(applicant.type));
+    if (!admits(ticket, applicant)) return deny(Cause::wrong_type, "is not for type " + quote(applicant.type));
     if (has_expired(ticket.expires_unix_s, wall))
         return deny(Cause::expired, "expired " + utc_text(ticket.expires_unix_s) +
                                         " by this node's clock, which says " + utc_text(wall.unix_ms / 1000));

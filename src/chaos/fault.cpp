@@ -11,7 +11,7 @@ namespace grapevine::chaos {
 
 namespace {
 
-std::string quoted(std::string_view word) {
+std::string quote(std::string_view word) {
     return "'" + base::printable(word) + "'";
 }
 
@@ -41,7 +41,7 @@ base::Result<std::int64_t> parse_value(std::string_view text, const ParameterSpe
     const char* const end = digits.data() + digits.size();
     const auto read = std::from_chars(digits.data(), end, value);
     if (read.ec != std::errc{} || read.ptr != end || value < rule.least || value > rule.most)
-        return base::invalid(std::string(name(rule.parameter)) + ": " + quoted(text) + ": want " +
+        return base::invalid(std::string(name(rule.parameter)) + ": " + quote(text) + ": want " +
                              written(rule, rule.least) + " to " + written(rule, rule.most));
     return value;
 }
@@ -58,18 +58,18 @@ base::Status take_setting(Fault& fault, std::string_view word) {
         fault.set(rule.parameter, *value);
         return {};
     }
-    return base::invalid(quoted(key) + ": " + std::string(rules.name) + " does not take it");
+    return base::invalid(quote(key) + ": " + std::string(rules.name) + " does not take it");
 }
 
 base::Status take_target(Fault& fault, std::string_view word) {
     if (word.size() > kTargetBytesMax)
-        return base::invalid(quoted(word) + ": a target has at most " + std::to_string(kTargetBytesMax) + " bytes");
+        return base::invalid(quote(word) + ": a target has at most " + std::to_string(kTargetBytesMax) + " bytes");
     if (std::ranges::any_of(word, [](unsigned char c) { return c < ' ' || c > '~'; }))
-        return base::invalid(quoted(word) + ": a target has printable ASCII only");
+        return base::invalid(quote(word) + ": a target has printable ASCII only");
     if (std::find(fault.targets.begin(), fault.targets.end(), word) != fault.targets.end())
-        return base::invalid(quoted(word) + ": is named twice");
+        return base::invalid(quote(word) + ": is named twice");
     if (fault.targets.size() == kTargetsMax)
-        return base::invalid(quoted(word) + ": more than " + std::to_string(kTargetsMax) + " targets");
+        return base::invalid(quote(word) + ": more than " + std::to_string(kTargetsMax) + " targets");
     fault.targets.emplace_back(word);
     return {};
 }
@@ -112,7 +112,7 @@ base::Result<Fault> parse_fault(std::string_view line) {
     for (std::string_view word = next_word(); !word.empty(); word = next_word()) {
         const bool is_setting = word.find('=') != std::string_view::npos && word.find('/') == std::string_view::npos;
         if (const std::string_view key = word.substr(0, word.find('=')); is_setting && !keys.insert(key).second)
-            return base::invalid(quoted(key) + ": is given twice");
+            return base::invalid(quote(key) + ": is given twice");
         const auto status = is_setting ? take_setting(fault, word) : take_target(fault, word);
         if (!status) return tl::unexpected(status.error());
     }

@@ -6,31 +6,31 @@
 namespace grapevine::cli {
 namespace {
 
-std::string quoted(std::string_view text) {
+std::string quote(std::string_view text) {
     return boost::json::serialize(boost::json::value(json_text(text)));
 }
 
 TEST(JsonText, EscapesWhatJsonMustNotHold) {
-    EXPECT_EQ(quoted("a\"b\\c\n\r\t"), R"("a\"b\\c\n\r\t")");
-    EXPECT_EQ(quoted(std::string_view("\0\x1f", 2)), R"("\u0000\u001f")");
-    EXPECT_EQ(quoted(""), R"("")");
+    EXPECT_EQ(quote("a\"b\\c\n\r\t"), R"("a\"b\\c\n\r\t")");
+    EXPECT_EQ(quote(std::string_view("\0\x1f", 2)), R"("\u0000\u001f")");
+    EXPECT_EQ(quote(""), R"("")");
 }
 
 TEST(JsonText, KeepsUtf8AndReplacesTheRest) {
-    EXPECT_EQ(quoted("gr\xc3\xbc\xc3\x9f"
-                     "e \xe2\x82\xac \xf0\x9f\x8d\x87"),
+    EXPECT_EQ(quote("gr\xc3\xbc\xc3\x9f"
+                    "e \xe2\x82\xac \xf0\x9f\x8d\x87"),
               "\"gr\xc3\xbc\xc3\x9f"
               "e \xe2\x82\xac \xf0\x9f\x8d\x87\"");
     const std::string bad = "\"\xef\xbf\xbd\"";
-    EXPECT_EQ(quoted("\xff"), bad);
-    EXPECT_EQ(quoted("\xc3"), bad);
-    EXPECT_EQ(quoted("\x80"), bad);
-    EXPECT_EQ(quoted("\xc3(x\xe2\x82)"), "\"\xef\xbf\xbd(x\xef\xbf\xbd\xef\xbf\xbd)\"") << "what follows is kept";
+    EXPECT_EQ(quote("\xff"), bad);
+    EXPECT_EQ(quote("\xc3"), bad);
+    EXPECT_EQ(quote("\x80"), bad);
+    EXPECT_EQ(quote("\xc3(x\xe2\x82)"), "\"\xef\xbf\xbd(x\xef\xbf\xbd\xef\xbf\xbd)\"") << "what follows is kept";
 }
 
 TEST(JsonText, RefusesOverlongFormsAndSurrogates) {
     for (const char* text : {"\xc0\xaf", "\xe0\x80\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xf0\x80\x80\xaf"})
-        EXPECT_EQ(quoted(text).find(text), std::string::npos);
+        EXPECT_EQ(quote(text).find(text), std::string::npos);
 }
 
 TEST(JsonLine, IsOneObjectInTheOrderWritten) {
