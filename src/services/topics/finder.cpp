@@ -104,9 +104,13 @@ bool Finder::begin(Inquiry& inquiry) {
     return inquiry.is_under_way;
 }
 
+// A refusal can last for ever, as when only one side has peered, and each attempt takes several handshakes. So beyond
+// kRetryMax the pause still grows, to about a quarter of the time for which the inquiry has failed.
 void Finder::end(Inquiry& inquiry, bool has_succeeded) {
-    if (has_succeeded) inquiry.backoff = kRetryMin;
-    inquiry = {false, context_.kernel.now() + inquiry.backoff, std::min(2 * inquiry.backoff, kRetryMax)};
+    constexpr base::Duration kPauseMax = std::chrono::minutes(2);
+    const base::Duration pause = has_succeeded ? kRetryMin : inquiry.backoff;
+    const base::Duration next = std::clamp(pause * 5 / 4, std::min(2 * pause, kRetryMax), kPauseMax);
+    inquiry = {false, context_.kernel.now() + pause, next};
     is_dirty_ = true;
 }
 
@@ -161,6 +165,10 @@ void Finder::set_meshes(const std::vector<wire::HoldingMesh>& meshes) {
         if (listed.mesh == context_.config.mesh || (!meshes_.contains(listed.mesh) && meshes_.size() >= kMeshesMax))
             continue;
         Mesh& mesh = meshes_[listed.mesh];
+        if (mesh.drop_at < context_.kernel.now() + kMeshGrace ||
+            mesh.listed.holdings.version != listed.holdings.version)
+            mesh.inquiry.retry_at =
+                std::min(mesh.inquiry.retry_at, context_.kernel.now() + kRetryMax);  // It is back, or has changed.
         mesh.listed = listed;
         mesh.drop_at.reset();
     }
