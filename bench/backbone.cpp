@@ -1,9 +1,8 @@
-// What the backbone of a fabric costs in bytes, and what it would cost if each gateway subscribed to each mesh's topic
-// instead, for one number of meshes and of nodes a mesh. Real cores in virtual time (sim/backbone_world.hpp,
-// sim/interim_world.hpp). bench/backbone.py runs many such cells.
+// What the backbone of a fabric costs in bytes, for one number of meshes and of nodes a mesh. Real cores in virtual
+// time (sim/backbone_world.hpp). bench/backbone.py runs many such cells.
 //
-// A byte counts once, when it is sent. Per node: of all nodes of all meshes; per gateway: of three a mesh. The second
-// way adds to what a mesh's topic carries anyway; only what it adds is shown. Figures named _quic estimate what the
+// A byte counts once, when it is sent. Per node: of all nodes of all meshes; per gateway: of three a mesh.
+// Figures named _quic estimate what the
 // bytes become in UDP over IPv4.
 
 #include <algorithm>
@@ -14,7 +13,6 @@
 #include "bench/clocks.hpp"
 #include "bench/figures.hpp"
 #include "sim/backbone_world.hpp"
-#include "sim/interim_world.hpp"
 
 namespace grapevine::bench {
 namespace {
@@ -42,7 +40,6 @@ struct Cell {
     std::size_t meshes = 0;
     std::size_t nodes = 0;
     std::uint64_t refreshes = 0;
-    std::uint64_t digest_refreshes = 0;  // Of the second way.
     std::uint64_t churn_seconds = 0;
     std::uint64_t seed = 1;
     bool measures_boot = true;
@@ -121,7 +118,7 @@ void boot(sim::BackboneWorld& world, const Cell& cell, Figures& figures) {
     figures.add("boot_gateway_quic", with_quic(world.network().cost()) / cell.gateways(), "B");
 }
 
-double run_backbone(const Cell& cell, Figures& figures) {
+void run_backbone(const Cell& cell, Figures& figures) {
     sim::FabricShape shape;
     shape.meshes = cell.meshes;
     shape.nodes = cell.nodes;
@@ -139,54 +136,6 @@ double run_backbone(const Cell& cell, Figures& figures) {
         add_rates(figures, "churn", measure(world, 1s * static_cast<base::Duration::rep>(cell.churn_seconds)), cell);
     }
     figures.add("backbone_events", static_cast<double>(world.network().events()), "");
-    return steady.rate();
-}
-
-// Bytes a second that nodes received, each in the mean.
-struct Received {
-    double member = 0;
-    double listener = 0;
-};
-
-Received received(const sim::TopicNetwork& network, std::size_t members) {
-    Received sum;
-    for (std::size_t node = 0; node < network.size(); ++node)
-        (node < members ? sum.member : sum.listener) += static_cast<double>(network.bytes_received(node));
-    return {sum.member / static_cast<double>(members), sum.listener / static_cast<double>(network.size() - members)};
-}
-
-// One mesh's topic with the gateways of all others in it.
-Received measure_topic(const Cell& cell, Figures& figures) {
-    sim::InterimShape shape;
-    shape.members = cell.nodes;
-    shape.listeners = kGateways * (cell.meshes - 1);
-    shape.seed = cell.seed;
-    sim::InterimWorld world(shape);
-    const directory::Config directory;
-    const auto refresh = times(directory.staleness, 0.95 / directory.refreshes);
-    world.boot();
-    world.run_for(shape.boot_spread + shape.quiet + 2 * refresh);
-    const Received before = received(world.network(), cell.nodes);
-    const std::uint64_t said = world.said();
-    const std::uint64_t delivered = world.delivered();
-    const base::Duration length = refresh * static_cast<base::Duration::rep>(cell.digest_refreshes);
-    world.run_for(length);
-    const auto expected = static_cast<double>((world.said() - said) * (world.network().size() - 1));
-    if (static_cast<double>(world.delivered() - delivered) < 0.98 * expected)
-        figures.fail("digests did not reach all of the topic");
-    const Received after = received(world.network(), cell.nodes);
-    return {(after.member - before.member) / seconds(length), (after.listener - before.listener) / seconds(length)};
-}
-
-// What a gateway receives of one other mesh, times the number of those: the topics are independent.
-double run_interim(const Cell& cell, Figures& figures) {
-    const Received topic = measure_topic(cell, figures);
-    const double gateway = topic.listener * static_cast<double>(cell.meshes - 1);
-    figures.add("own_mesh_node", topic.member, "B/s");
-    figures.add("interim_node", gateway * cell.gateways() / cell.all_nodes(), "B/s");
-    figures.add("interim_gateway", gateway, "B/s");
-    figures.add("interim_mesh", gateway * static_cast<double>(kGateways), "B/s");
-    return gateway * cell.gateways();
 }
 
 int run(const Arguments& arguments) {
@@ -195,20 +144,17 @@ int run(const Arguments& arguments) {
     cell.meshes = arguments.number("--meshes");
     cell.nodes = arguments.number("--nodes");
     cell.refreshes = arguments.number("--refreshes");
-    cell.digest_refreshes = arguments.number("--digest-refreshes");
     cell.churn_seconds = arguments.number("--churn-seconds");
     cell.seed = arguments.number("--seed");
     cell.measures_boot = arguments.number("--boot") > 0;
-    if (cell.meshes < 2 || cell.nodes < kGateways || cell.refreshes == 0 || cell.digest_refreshes == 0) {
+    if (cell.meshes < 2 || cell.nodes < kGateways || cell.refreshes == 0) {
         figures.fail("at least two meshes, three nodes and one refresh are needed");
         return figures.finish();
     }
     figures.add("meshes", static_cast<double>(cell.meshes), "");
     figures.add("nodes", static_cast<double>(cell.nodes), "");
     const double begin = cpu_now();
-    const double backbone = arguments.number("--backbone") > 0 ? run_backbone(cell, figures) : 0;
-    const double interim = arguments.number("--interim") > 0 ? run_interim(cell, figures) : 0;
-    if (backbone > 0 && interim > 0) figures.add("ratio_interim_to_backbone", interim / backbone, "");
+    run_backbone(cell, figures);
     figures.add("cpu", cpu_now() - begin, "s");
     figures.add("resident", resident_bytes() / 1e6, "MB");
     return figures.finish();
@@ -225,10 +171,7 @@ int main(int argc, char** argv) {
                                 {{"--meshes", 10},
                                  {"--nodes", 10},
                                  {"--refreshes", 10},
-                                 {"--digest-refreshes", 10},
                                  {"--churn-seconds", 600},
                                  {"--boot", 1},
-                                 {"--backbone", 1},
-                                 {"--interim", 1},
                                  {"--seed", 1}}}));
 }

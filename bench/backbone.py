@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What the backbone costs for 2 to 1,000 meshes of 10 to 1,000 nodes, beside the way without it: every gateway
-subscribed to every mesh's topic. Runs bench_backbone for each cell and judges them: linear in meshes, flat in nodes.
+"""What the backbone costs for 2 to 1,000 meshes of 10 to 1,000 nodes.
+Runs bench_backbone for each cell and judges them: linear in meshes, flat in nodes.
 Cells over --whole meshes are simulated for one refresh, without boot and churn; what was not simulated is derived from
 its neighbours and marked. --svg draws the plot (needs python3-matplotlib)."""
 
@@ -14,7 +14,6 @@ import figures
 
 LINEAR_WITHIN = 0.25   # Of the fitted line.
 FLAT_WITHIN = 1.15     # Of the largest mesh to the smallest.
-INTERIM_DELIVERIES_MAX = 1_400_000  # Of one round of digests: nodes of a mesh times subscribers of its topic.
 RESTARTS = 20          # In the stretch with churn, at least.
 GATEWAY_LIFE_S = 300
 INK = '#6b7280'  # Readable on white and on black.
@@ -28,12 +27,10 @@ def numbers(text):
 def command(options, meshes, nodes):
     """The program's call for one cell."""
     whole = meshes <= options.whole
-    subscribers = nodes + 3 * (meshes - 1)
     churn = max(120, RESTARTS * GATEWAY_LIFE_S // meshes) if whole else 0
     return [str(options.bin_dir / 'bench_backbone'), '--json', '--meshes', str(meshes), '--nodes', str(nodes),
             '--refreshes', str(options.refreshes if whole else 1), '--boot', str(int(whole)),
-            '--churn-seconds', str(churn), '--digest-refreshes', '2' if nodes >= 1000 else str(options.refreshes),
-            '--interim', str(int(nodes * subscribers <= INTERIM_DELIVERIES_MAX))]
+            '--churn-seconds', str(churn)]
 
 
 def run(options, meshes, nodes):
@@ -71,7 +68,7 @@ def derive(options, cells):
     for meshes in options.meshes:
         for nodes in options.nodes:
             cell = cells.setdefault((meshes, nodes), {'meshes': meshes, 'nodes': nodes})
-            cell['derived'] = [name for name in ('steady_gateway', 'interim_gateway') if name not in cell]
+            cell['derived'] = [] if 'steady_gateway' in cell else ['steady_gateway']
     for (meshes, nodes), cell in cells.items():
         if 'steady_gateway' in cell['derived']:  # The same number of meshes, another size.
             near = [n for n in options.nodes if 'steady_gateway' not in cells[meshes, n]['derived']]
@@ -82,18 +79,10 @@ def derive(options, cells):
                 cell['steady_gateway'] = intercept + slope * meshes
             elif other := [n for n in options.nodes if 'steady_gateway' in cells[meshes, n]]:
                 cell['steady_gateway'] = cells[meshes, max(other)]['steady_gateway']
-        if 'interim_gateway' in cell['derived']:  # Each other mesh costs a gateway the same, whatever their number.
-            near = [m for m in options.meshes if 'interim_gateway' not in cells[m, nodes]['derived']]
-            if near:
-                other = max(near)
-                cell['interim_gateway'] = cells[other, nodes]['interim_gateway'] * (meshes - 1) / (other - 1)
-    for (meshes, nodes), cell in cells.items():
-        if 'steady_gateway' in cell and 'interim_gateway' in cell:
-            for way in ('steady', 'interim'):
-                cell[f'{way}_node'] = cell[f'{way}_gateway'] * 3 / nodes
-                cell[f'{way}_mesh'] = cell[f'{way}_gateway'] * 3
-            cell['ratio'] = cell['interim_gateway'] / cell['steady_gateway']
-    return {key: cell for key, cell in cells.items() if 'ratio' in cell}
+        if 'steady_gateway' in cell:
+            cell['steady_node'] = cell['steady_gateway'] * 3 / nodes
+            cell['steady_mesh'] = cell['steady_gateway'] * 3
+    return {key: cell for key, cell in cells.items() if 'steady_gateway' in cell}
 
 
 def fit(points):
@@ -115,20 +104,15 @@ def text(value, mark=''):
 
 
 def row(cell):
-    marks = {way: '*' if f'{way}_gateway' in cell['derived'] else '' for way in ('steady', 'interim')}
     values = [text(cell['meshes']), text(cell['nodes'])]
     for unit in ('node', 'gateway', 'mesh'):
-        values.append(text(cell[f'steady_{unit}'], marks['steady']))
+        values.append(text(cell[f'steady_{unit}'], '*' if cell['derived'] else ''))
     values.append(text(cell.get('churn_gateway')))
     values.append(text(cell['boot_gateway'] / 1000 if 'boot_gateway' in cell else None))
-    for unit in ('node', 'gateway'):
-        values.append(text(cell[f'interim_{unit}'], marks['interim']))
-    values.append(text(cell['ratio'], '*' if any(marks.values()) else ''))
     return values
 
 
-HEAD = ['meshes', 'nodes a mesh', 'a node', 'a gateway', 'a mesh', 'a gateway, restarts', 'boot, kB a gateway',
-        'without it: a node', 'a gateway', 'ratio']
+HEAD = ['meshes', 'nodes a mesh', 'a node', 'a gateway', 'a mesh', 'a gateway, restarts', 'boot, kB a gateway']
 
 
 def table(cells):
@@ -163,10 +147,9 @@ def draw(path, options, cells):
                                 'ytick.color': INK, 'font.family': 'sans-serif'})
     figure, axes = pyplot.subplots(figsize=(7, 4.4))
     for nodes in options.nodes:
-        for way, style, label in (('steady', 'o-', 'backbone'), ('interim', 's--', 'every topic')):
-            points = [(m, cells[m, nodes][f'{way}_gateway']) for m in options.meshes if (m, nodes) in cells]
-            axes.plot(*zip(*points), style, color=COLOURS.get(nodes, INK), markersize=4, linewidth=1.4,
-                      label=f'{label}, {nodes:,} nodes a mesh')
+        points = [(m, cells[m, nodes]['steady_gateway']) for m in options.meshes if (m, nodes) in cells]
+        axes.plot(*zip(*points), 'o-', color=COLOURS.get(nodes, INK), markersize=4, linewidth=1.4,
+                  label=f'{nodes:,} nodes a mesh')
     axes.set(xscale='log', yscale='log', xlabel='meshes', ylabel='bytes a second and gateway')
     axes.minorticks_off()
     axes.grid(True, color=INK, alpha=0.25, linewidth=0.5)

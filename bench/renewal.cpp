@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "bench/figures.hpp"
-#include "sim/closed_world.hpp"
+#include "sim/operator.hpp"
 
 namespace {
 
@@ -16,7 +16,7 @@ constexpr int kStepsOfAPeriod = 13;
 constexpr auto kStep = 5s;
 
 // Bytes that all nodes send while the wall clocks go forward by `hours` in each step.
-double bytes_of_a_period(sim::ClosedWorld& closed, std::size_t nodes, std::chrono::hours hours) {
+double bytes_of_a_period(sim::Operator& closed, std::size_t nodes, std::chrono::hours hours) {
     const auto sent = [&] {
         double bytes = 0;
         for (std::size_t node = 0; node < nodes; ++node)
@@ -25,7 +25,7 @@ double bytes_of_a_period(sim::ClosedWorld& closed, std::size_t nodes, std::chron
     };
     const double before = sent();
     for (int step = 0; step < kStepsOfAPeriod; ++step) {
-        closed.skip(hours);
+        closed.world().skip(hours);
         closed.run_for(kStep);
     }
     return sent() - before;
@@ -37,7 +37,8 @@ int main(int argc, char** argv) {
     const auto arguments = bench::parse_arguments(argc, argv, {.numbers = {{"--nodes", 100}}});
     const std::size_t nodes = std::max<std::size_t>(2, arguments.number("--nodes"));
     bench::Figures figures("renewal", arguments);
-    sim::ClosedWorld closed(1);
+    sim::StackWorld world({}, 1);
+    sim::Operator closed(world);
     const std::size_t issuer = closed.init("home", "hub", closed.usual_limits());
     for (std::size_t node = 1; node < nodes; ++node) {
         closed.join(closed.invite(issuer, {"worker"}));
@@ -45,9 +46,9 @@ int main(int argc, char** argv) {
     }
     closed.run_for(90s);
     double renewals = 0;
-    closed.listener = [&](std::size_t, const stack::Event& event) {
+    closed.world().on_event([&](std::size_t, const stack::Event& event) {
         if (std::holds_alternative<stack::TicketReplaced>(event)) ++renewals;
-    };
+    });
     const double idle = bytes_of_a_period(closed, nodes, 0h), renewing = bytes_of_a_period(closed, nodes, 1h);
     const auto count = static_cast<double>(nodes);
     const double each = (renewing - idle) / count, idle_rate = idle / count / (kStepsOfAPeriod * kStep.count());

@@ -23,6 +23,7 @@ from figures import ROOT
 MORE, LESS = "more", "less"  # Which is better.
 BIN = ROOT / "build/release/bin"
 OURS = "grapevine"
+KEPT_FROM = "## An idle mesh on each network"  # From here on, the page has the tables of bench/idle_networks.py.
 
 
 @dataclass
@@ -163,7 +164,9 @@ def main():
         for section, rounds in zip(SECTIONS, results):
             print(f"round {turn + 1} of {count}: {section.command}", file=sys.stderr, flush=True)
             rounds.append(measure(section))
-    (ROOT / "docs/benchmarks.md").write_text("\n".join([introduction(count, load), *map(text_of, SECTIONS, results)]))
+    page = ROOT / "docs/benchmarks.md"
+    kept = "".join(page.read_text().partition(KEPT_FROM)[1:])
+    page.write_text("\n".join([introduction(count, load), *map(text_of, SECTIONS, results), kept]))
     draw(results, ROOT / "docs/img/benchmarks.svg")
 
 

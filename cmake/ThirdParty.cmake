@@ -1,5 +1,5 @@
 # Libraries from the distribution, each as one target grapevine_external_<name> that layers name after EXTERNAL.
-# Boost.Asio, Boost.Beast, Boost.JSON and toml++ are compiled here, once, from their installed headers: their shared libraries would
+# Boost.Asio, Boost.JSON and toml++ are compiled here, once, from their installed headers: their shared libraries would
 # bring a second C++ runtime beside the static one of the programs.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
@@ -25,7 +25,8 @@ grapevine_external(sodium PkgConfig::SODIUM)
 grapevine_external(ngtcp2 PkgConfig::NGTCP2)
 grapevine_compiled_external(asio LINK Boost::headers Threads::Threads
     DEFINES BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
-grapevine_compiled_external(beast LINK grapevine_external_asio DEFINES BOOST_BEAST_SEPARATE_COMPILATION)
+# Headers only. Its compiled half includes WebSocket, whose std::random_device would make the programs need glibc 2.36.
+grapevine_external(beast grapevine_external_asio)
 grapevine_compiled_external(json LINK Boost::headers DEFINES BOOST_JSON_NO_LIB BOOST_CONTAINER_NO_LIB)
 grapevine_compiled_external(toml DEFINES TOML_HEADER_ONLY=0 TOML_ENABLE_FORMATTERS=0)
 

@@ -14,7 +14,7 @@ from collections import Counter
 from pathlib import Path
 
 # The operations of a service are its functions that take the time. The others are for the kernel and other services.
-SERVICES = ('Admission', 'Lookup', 'Delivery', 'Carriers', 'Topics', 'Watch')
+SERVICES = ('Admission', 'Lookup', 'Delivery', 'Carriers', 'Topics', 'Watch', 'Issuing', 'RecordExchange')
 CLASSES = ('Stack', 'Node', 'Endpoint', *SERVICES)
 
 

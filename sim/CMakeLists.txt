@@ -1,4 +1,4 @@
-grapevine_layer(sim DEPENDS stack fabric chaos EXTERNAL toml LABELS sim SHARDS 6)
+grapevine_layer(sim DEPENDS stack fabric relay chaos EXTERNAL toml LABELS sim SHARDS 6)
 
 # The build fails for a public operation of a node that no workload uses.
 find_package(Python3 COMPONENTS Interpreter)
@@ -7,7 +7,7 @@ if(Python3_FOUND)
     set(headers "${PROJECT_SOURCE_DIR}/src/stack/stack.hpp" "${PROJECT_SOURCE_DIR}/include/grapevine/node.hpp"
         "${PROJECT_SOURCE_DIR}/include/grapevine/endpoint.hpp")
     foreach(name IN ITEMS admission/admission lookup/lookup delivery/delivery delivery/carriers topics/topics
-            watch/watch)
+            watch/watch admission/issuing admission/record_exchange)
         list(APPEND headers "${PROJECT_SOURCE_DIR}/src/services/${name}.hpp")
     endforeach()
     set(check "${PROJECT_SOURCE_DIR}/scripts/operations_check.py")

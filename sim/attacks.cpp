@@ -50,6 +50,16 @@ void punch_third_party(HostilePeer& peer, HostileLink& link) {
                                       : wire::encode(wire::Introduce{other, ports}));
 }
 
+// Each of these would make the node dial another one.
+void ask_for_dials(HostilePeer& peer, HostileLink& link) {
+    if (link.is_gossip) return;
+    Campaign& campaign = peer.campaign;
+    const base::EndpointId& other = campaign.nodes[campaign.rng.index(campaign.nodes.size())].id;
+    const std::array<wire::MeshFrame, 3> frames{wire::Locate{other}, wire::Introduce{other, {}},
+                                                wire::PunchMe{other, {}}};
+    peer.ask(link, wire::encode(frames[campaign.rng.index(frames.size())]));
+}
+
 // A node's sequence begins as the time of its start, so the time is always ahead of it.
 void accuse(HostilePeer& peer, HostileLink& link) {
     Campaign& campaign = peer.campaign;
@@ -189,6 +199,7 @@ constexpr std::array kAttacks{
     Attack{"unread-gossip", Speaks::gossip, Aims::first_node, Reads::no_streams, kAlways, join, graft},
     Attack{"gaps", Speaks::mesh, Aims::first_node, Reads::all, kAlways, introduce, leave_gaps},
     Attack{"guess-token", Speaks::mesh, Aims::first_node, Reads::all, kAlways, guess_token, guess_token},
+    Attack{"ask-for-dials", Speaks::mesh, Aims::any_node, Reads::all, kAlways, introduce, ask_for_dials},
     Attack{"garble", Speaks::both, Aims::any_node, Reads::gossip, kLater, introduce, garble},
 };
 

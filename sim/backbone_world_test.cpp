@@ -6,8 +6,6 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/interim_world.hpp"
-
 namespace grapevine::sim {
 namespace {
 
@@ -127,21 +125,6 @@ TEST(BackboneWorld, TheSameSeedIsTheSameRun) {
     };
     EXPECT_EQ(run(1), run(1));
     EXPECT_NE(run(1), run(2));
-}
-
-TEST(InterimWorld, EveryDigestReachesMembersAndListeners) {
-    InterimShape shape;
-    shape.members = 10;
-    shape.listeners = 27;
-    InterimWorld world(shape);
-    world.boot();
-    world.run_for(60s);
-    const std::uint64_t said = world.said();
-    const std::uint64_t delivered = world.delivered();
-    EXPECT_GE(said, 40U) << "each member says about four in the forty seconds that it speaks";
-    world.run_for(95s);
-    EXPECT_GE(world.said() - said, 95U);
-    EXPECT_GE(world.delivered() - delivered, (world.said() - said - 4) * 36);
 }
 
 }  // namespace

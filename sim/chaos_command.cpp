@@ -65,8 +65,8 @@ void print_failed(const ChaosCommand& command, std::uint64_t seed, const ChaosRu
     const std::string why = run.faults.empty() ? run.result.why : run.faults.front();
     const std::string again = chaos_replay(command, seed, run.fault.primitive);
     if (command.output == Output::json) {
-        out << "{\"seed\": " << seed << ", \"fault\": " << quoted(to_text(run.fault)) << ", \"verdict\": \""
-            << name(run.result.verdict) << "\", \"why\": " << quoted(why) << ", \"replay\": \"" << again << "\"}\n"
+        out << "{\"seed\": " << seed << ", \"fault\": " << quote(to_text(run.fault)) << ", \"verdict\": \""
+            << name(run.result.verdict) << "\", \"why\": " << quote(why) << ", \"replay\": \"" << again << "\"}\n"
             << std::flush;
         return;
     }

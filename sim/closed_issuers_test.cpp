@@ -15,23 +15,23 @@ protected:
         for (const std::size_t node : kept)
             tickets.push_back(ticket(node));
         const auto signed_records = admission::revoke_issuer(
-            w.authority_of(hub), ticket(issuer).issuance->certificate.value, tickets, {}, w.wall());
+            w.authority_of(hub), ticket(issuer).issuance->certificate.value, tickets, {}, world.wall());
         for (const wire::SignedRecord& record : *signed_records)
             ASSERT_TRUE(w.on(through, [&](auto& all, auto now) { return all.records.publish(record.envelope, now); }));
     }
     // Lets so much time pass that all tickets are due, and none has expired.
     void renew_all() {
-        w.skip(13h);
+        world.skip(13h);
         w.run_for(kSoon);
     }
     std::vector<stack::AdmissionNews> news_of(std::size_t node, base::Duration time) {
         std::vector<stack::AdmissionNews> all;
-        w.listener = [&](std::size_t who, const stack::Event& event) {
+        world.on_event([&](std::size_t who, const stack::Event& event) {
             if (const auto* news = std::get_if<stack::AdmissionNews>(&event); news != nullptr && who == node)
                 all.push_back(*news);
-        };
+        });
         w.run_for(time);
-        w.listener = {};
+        world.on_event({});
         return all;
     }
 };
@@ -42,17 +42,17 @@ TEST_F(Issuers, TicketsAreRenewedAtDifferentTimesAndNoLinkNotices) {
     w.run_for(30s);
     std::set<int> hours;
     int hour = 0, renewals = 0, disturbances = 0;
-    w.listener = [&](std::size_t, const stack::Event& event) {
+    world.on_event([&](std::size_t, const stack::Event& event) {
         if (std::holds_alternative<stack::TicketReplaced>(event)) renewals += (hours.insert(hour), 1);
         const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
         if (std::holds_alternative<stack::MeshNeighborChanged>(event) ||
             std::holds_alternative<stack::AdmissionNews>(event) ||
             (changed != nullptr && changed->change != stack::EntryChange::updated))
             ++disturbances;
-    };
+    });
     for (hour = 1; hour <= 13; ++hour, w.run_for(2s))
-        w.skip(1h);
-    w.listener = {};
+        world.skip(1h);
+    world.on_event({});
     EXPECT_EQ(renewals, 9);
     EXPECT_EQ(disturbances, 0);
     EXPECT_GE(*hours.begin(), 8);
@@ -67,13 +67,13 @@ TEST_F(Issuers, WithoutAnyTheMeshRunsOnAndSaysForHowLong) {
     ASSERT_EQ(news.size(), 1U);
     EXPECT_EQ(news[0].event, stack::AdmissionEvent::no_issuer);
     EXPECT_TRUE(news[0].text.starts_with("2026-01-02T00:00")) << news[0].text;
-    w.skip(23h);
+    world.skip(23h);
     w.run_for(90s);
     EXPECT_TRUE(w.knows(one, other));
-    w.skip(48h);
+    world.skip(48h);
     w.run_for(90s);
     EXPECT_FALSE(w.knows(one, other));
-    w.world().start(hub);
+    world.start(hub);
     EXPECT_TRUE(meet(one, other, 60s)) << "all are back when an issuer is";
 }
 
@@ -85,7 +85,7 @@ TEST_F(Issuers, ASleeperFindsAnIssuerThatItHasNeverHeardOf) {
     w.crash(hub);
     for (int turn = 0; turn < 6; ++turn)
         renew_all();
-    w.world().start(sleeper);
+    world.start(sleeper);
     EXPECT_TRUE(meet(sleeper, stays, 60s));
     EXPECT_EQ(*ticket(sleeper).issuer(), id(successor));
 }
@@ -93,8 +93,8 @@ TEST_F(Issuers, ASleeperFindsAnIssuerThatItHasNeverHeardOf) {
 TEST_F(Issuers, AfterTheGraceASleeperStaysOut) {
     const std::size_t sleeper = member(hub);
     w.crash(sleeper);
-    w.skip(8 * 24h + 1min);
-    w.world().start(sleeper);
+    world.skip(8 * 24h + 1min);
+    world.start(sleeper);
     EXPECT_EQ(verdict(sleeper), wire::Verdict::lapsed);
     EXPECT_FALSE(w.knows(hub, sleeper));
 }
@@ -110,7 +110,7 @@ TEST_F(Issuers, ARemovalReachesAllWithinASecondAndThoseThatWereOffWhenTheyAreBac
     for (const std::size_t node : nodes)
         EXPECT_FALSE(w.knows(node, stolen)) << node;
     w.crash(hub);
-    w.world().start(off);
+    world.start(off);
     ASSERT_TRUE(meet(off, nodes[0], 60s));
     w.run_for(kSoon);
     EXPECT_EQ(records(off).size(), 1U);
@@ -120,19 +120,19 @@ TEST_F(Issuers, ARemovalReachesAllWithinASecondAndThoseThatWereOffWhenTheyAreBac
 TEST_F(Issuers, OneThatRenewsARemovedNodeBehindAPartitionProlongsTheRemoval) {
     const std::size_t other = second_issuer(), stolen = member(hub);
     w.run_for(kSoon);
-    w.world().network().partition({{hub}, {other, stolen}});
+    world.network().partition({{hub}, {other, stolen}});
     ASSERT_TRUE(remove(hub, stolen));
     for (int turn = 0; turn < 16; ++turn) {
         renew_all();
         w.run_for(kSoon);
     }
     ASSERT_TRUE(w.knows(other, stolen));
-    w.world().network().heal();
+    world.network().heal();
     ASSERT_TRUE(meet(hub, other, 90s));
     ASSERT_TRUE(w.run_until([&] { return !w.knows(other, stolen); }, kSoon));
     for (int turn = 0; turn < 24; ++turn) {
         renew_all();
-        w.machine(stolen).files.clear();
+        w.disk(stolen).contents.erase("records");
         restart(stolen);
         w.run_for(70s);
         ASSERT_FALSE(w.knows(hub, stolen) || w.knows(other, stolen)) << turn;
@@ -160,8 +160,8 @@ TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
     w.run_for(10s);
     renew_all();
     ASSERT_EQ(*ticket(laundered).issuer(), id(hub));
-    w.world().start(stolen);
-    w.world().start(late);
+    world.start(stolen);
+    world.start(late);
     ASSERT_TRUE(meet(late, hub, 60s));
     revoke(stolen, hub, {early});
     w.run_for(1s);
@@ -190,11 +190,11 @@ TEST_F(Issuers, AThiefTalksNoNodeIntoAnotherAdmission) {
     limits.issuer = key.id();
     const wire::SignedCertificate certificate = *wire::sign_certificate(w.authority_of(hub), limits);
     const admission::Issuer thief(key, certificate);
-    w.skip(1h);
+    world.skip(1h);
     const auto is_taken = [&](std::size_t node, std::uint64_t later_ms) {
         wire::AdmissionTicket forged = ticket(node);
         forged.issuance->admitted_unix_ms += later_ms;
-        const wire::TicketAnswer answer = thief.renew(forged, w.wall());
+        const wire::TicketAnswer answer = thief.renew(forged, world.wall());
         wire::Refused refusal;
         refusal.detail = wire::encode_admission_message(answer);
         w.on(node, [&](auto& all, auto) {
@@ -202,7 +202,7 @@ TEST_F(Issuers, AThiefTalksNoNodeIntoAnotherAdmission) {
             return true;
         });
         w.run_for(1s);
-        return w.machine(node).ticket == answer.evidence;
+        return w.saved_ticket(node) == answer.evidence;
     };
     EXPECT_FALSE(is_taken(hub, 0));
     EXPECT_FALSE(is_taken(worker, 1));
@@ -211,11 +211,11 @@ TEST_F(Issuers, AThiefTalksNoNodeIntoAnotherAdmission) {
 
 TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
     const std::size_t leaked = second_issuer(), early = member(hub);
-    const base::EndpointId next = w.machine(w.init("home", "unused", w.usual_limits())).authority;
+    const base::EndpointId next = w.authority_of(w.init("home", "unused", w.usual_limits())).id();
     for (const std::size_t node : {hub, leaked, early})
         ASSERT_TRUE(w.on(node, [&](auto& all, auto now) { return all.admission.trust(next, now); }));
     w.run_for(kSoon);
-    w.machine(hub).authority = next;
+    world.installed(hub).admission.authority = next.hex();
     w.delegate(hub, w.usual_limits());
     w.run_for(kSoon);
     const std::size_t late = member(leaked);
@@ -224,8 +224,8 @@ TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
     w.crash(leaked);
     w.run_for(10s);
     renew_all();
-    EXPECT_EQ(wire::read_ticket(w.machine(early).ticket)->authority, next);
-    EXPECT_NE(wire::read_ticket(w.machine(late).ticket)->authority, next);
+    EXPECT_EQ(wire::read_ticket(w.saved_ticket(early))->authority, next);
+    EXPECT_NE(wire::read_ticket(w.saved_ticket(late))->authority, next);
 }
 
 TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {

@@ -13,7 +13,7 @@ protected:
     // Of the mesh of `issuer`, with that of the gateway `other`.
     void peer(std::size_t issuer, std::size_t other, std::vector<std::string> types) {
         const wire::Peering peering{
-            *w.world().spec(other).mesh, 0, w.machine(other).authority, {std::move(types)}, {w.world().addr(other)}};
+            *world.spec(other).mesh, 0, w.authority_of(other).id(), {std::move(types)}, {world.addr(other)}};
         ASSERT_TRUE(w.on(issuer, [&](auto& all, auto now) { return all.issuing.peer(peering, now); }));
     }
     void serve(std::size_t node) {
@@ -23,18 +23,18 @@ protected:
     // Who gets a message of `sender` to this name.
     std::optional<std::size_t> receiver(std::size_t sender, const std::string& name) {
         std::optional<std::size_t> got;
-        w.listener = [&](std::size_t node, const stack::Event& event) {
+        world.on_event([&](std::size_t node, const stack::Event& event) {
             if (stack::report_in<delivery::Handle>(event) != nullptr) got = node;
-        };
+        });
         delivery::Submission message;
         message.target.name = name;
         EXPECT_TRUE(w.on(sender, [&](auto& all, auto now) { return all.delivery.submit(message, now); }));
         w.run_for(12s);
-        w.listener = {};
+        world.on_event({});
         return got;
     }
     void link_backbones(std::size_t gateway, std::size_t seed) {
-        w.machine(gateway).fabric_seeds = {w.world().addr(seed)};
+        world.installed(gateway).fabric_seeds = {world.addr(seed)};
         restart(gateway);
     }
 
@@ -69,7 +69,7 @@ TEST_F(Peerings, ANodeThatItsOwnMeshHasRemovedCannotVisit) {
     for (const std::size_t node : {before, after}) {
         admission::Gatekeeper& gatekeeper = w.services(db).admission.state().gatekeeper();
         const auto decision = gatekeeper.judge(
-            {id(node), admission::Use::visitor, "app", w.machine(node).ticket, "office"}, w.world().now(), w.wall());
+            {id(node), admission::Use::visitor, "app", w.saved_ticket(node), "office"}, world.now(), world.wall());
         ASSERT_TRUE(std::holds_alternative<admission::Denial>(decision));
         EXPECT_EQ(std::get<admission::Denial>(decision).cause, admission::Cause::revoked);
     }
@@ -85,27 +85,27 @@ TEST_F(Peerings, AFalseGatewayThatCameFirstLosesTheName) {
     peer(office, hub, {});
     w.run_for(20s);
     const auto believed = [&] { return w.services(hub).lookup.backbone().table().authorities_of("office"); };
-    ASSERT_EQ(believed(), std::vector{w.machine(impostor).authority});
+    ASSERT_EQ(believed(), std::vector{w.authority_of(impostor).id()});
     ASSERT_EQ(receiver(sender, "office.app"), fake);
 
     peer(hub, office, {});
     w.run_for(kSoon);
-    EXPECT_EQ(believed(), std::vector{w.machine(office).authority});
+    EXPECT_EQ(believed(), std::vector{w.authority_of(office).id()});
     EXPECT_EQ(receiver(sender, "office.app"), app);
     serve(sender);
     EXPECT_EQ(receiver(fake, "home.worker"), std::nullopt) << "nor can it visit under that name";
     restart(hub);
     w.run_for(90s);
-    EXPECT_EQ(believed(), std::vector{w.machine(office).authority});
+    EXPECT_EQ(believed(), std::vector{w.authority_of(office).id()});
 }
 
 TEST_F(Peerings, ASummaryThatDoesNotHoldIsNotPassedOn) {
     link_backbones(office, hub);
     w.run_for(20s);
-    Campaign campaign{find_attack("false-meshes"), "home", {w.world().addr(hub)}, {}};
-    const std::size_t liar = w.world().add_hostile(campaign, base::SocketAddr::v4(198, 51, 100, 1, 4000));
-    HostilePeer& peer = *w.world().hostile(liar);
-    w.world().network().block(liar, office);
+    Campaign campaign{find_attack("false-meshes"), "home", {world.addr(hub)}, {}};
+    const std::size_t liar = world.add_hostile(campaign, base::SocketAddr::v4(198, 51, 100, 1, 4000));
+    HostilePeer& peer = *world.hostile(liar);
+    world.network().block(liar, office);
     const auto say = [&](std::optional<base::EndpointId> authority) {
         const wire::Summary lie{1,
                                 "default",
@@ -115,10 +115,10 @@ TEST_F(Peerings, ASummaryThatDoesNotHoldIsNotPassedOn) {
                                 {},
                                 authority,
                                 authority ? base::Bytes{1} : base::Bytes()};
-        if (HostileLink* link = peer.link_to(campaign.nodes[0], true, w.world().now()))
+        if (HostileLink* link = peer.link_to(campaign.nodes[0], true, world.now()))
             peer.say(*link, fabric::backbone_topic("default"),
                      wire::encode(gossip_of(wire::sign(peer.key, lie).envelope)));
-        w.world().turn(liar);
+        world.turn(liar);
         w.run_for(2s);
     };
     const auto refused_by = [&](std::size_t node) {

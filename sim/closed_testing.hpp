@@ -1,10 +1,10 @@
 #pragma once
 
-// For tests of closed meshes with issuers: a ClosedWorld, and what the tests ask of it again and again.
+// For tests of closed meshes with issuers: an Operator, and what the tests ask of it again and again.
 
 #include <gtest/gtest.h>
 
-#include "sim/closed_world.hpp"
+#include "sim/operator.hpp"
 
 namespace grapevine::sim {
 
@@ -13,8 +13,8 @@ protected:
     static constexpr base::Duration kSoon = std::chrono::seconds(5);
 
     void TearDown() override {
-        w.world().stop_all();
-        EXPECT_EQ(w.world().faults(), std::vector<std::string>());
+        world.stop_all();
+        EXPECT_EQ(world.faults(), std::vector<std::string>());
     }
 
     std::size_t member(std::size_t issuer, const std::string& type = "worker") {
@@ -35,22 +35,23 @@ protected:
     std::optional<wire::Verdict> verdict(std::size_t node) {
         w.run_for(kSoon);
         if (const auto& refusal = w.services(node).renewal.refusal()) return refusal->verdict;
-        return w.machine(node).ticket.empty() ? std::nullopt : std::optional(wire::Verdict::granted);
+        return w.saved_ticket(node).empty() ? std::nullopt : std::optional(wire::Verdict::granted);
     }
     base::Status remove(std::size_t issuer, std::size_t node) {
         return w.on(issuer, [&](auto& all, auto now) { return all.issuing.remove(id(node), now); });
     }
     void restart(std::size_t node) {
         w.crash(node);
-        w.world().start(node);
+        world.start(node);
     }
-    const base::EndpointId& id(std::size_t node) { return w.world().id(node); }
-    wire::AdmissionTicket ticket(std::size_t node) { return wire::read_ticket(w.machine(node).ticket)->value; }
+    const base::EndpointId& id(std::size_t node) { return world.id(node); }
+    wire::AdmissionTicket ticket(std::size_t node) { return wire::read_ticket(w.saved_ticket(node))->value; }
     const admission::Records& records(std::size_t node) {
         return w.services(node).admission.state().gatekeeper().records();
     }
 
-    ClosedWorld w{7};
+    StackWorld world{{}, 7};
+    Operator w{world};
     std::size_t hub = w.init("home", "gateway", w.usual_limits());
 };
 

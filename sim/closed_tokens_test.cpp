@@ -30,14 +30,14 @@ TEST_F(Tokens, OnlyItsOwnIssuerTakesOneAlsoAcrossAPartition) {
     for (const bool is_partitioned : {false, true}) {
         const wire::JoinToken token = w.invite(hub, {"db"});
         const std::size_t here = w.add(token), there = w.add(token);
-        w.machine(there).seeds = {w.world().addr(other)};
-        if (is_partitioned) w.world().network().partition({{hub, here}, {other, there}});
-        w.world().start(there);
-        w.world().start(here);
+        world.installed(there).seeds = {world.addr(other)};
+        if (is_partitioned) world.network().partition({{hub, here}, {other, there}});
+        world.start(there);
+        world.start(here);
         EXPECT_EQ(verdict(here), wire::Verdict::granted);
         EXPECT_EQ(verdict(there), wire::Verdict::unknown);
-        w.world().network().heal();
-        w.machine(there).seeds = {w.world().addr(hub)};
+        world.network().heal();
+        world.installed(there).seeds = {world.addr(hub)};
         restart(there);
         EXPECT_EQ(verdict(there), wire::Verdict::used_up);
     }
@@ -49,17 +49,17 @@ TEST_F(Tokens, AUseOutlastsACrashOfTheIssuerAndALostAnswerIsGivenAgain) {
     ASSERT_EQ(verdict(first), wire::Verdict::granted);
     restart(hub);
     EXPECT_EQ(verdict(w.join(token)), wire::Verdict::used_up);
-    w.machine(first).ticket.clear();
+    w.disk(first).contents.erase(stack::kTicketFile);
     restart(first);
     EXPECT_EQ(verdict(first), wire::Verdict::granted);
 }
 
 TEST_F(Tokens, AnIssuerThatCannotWriteDownAUseGivesNoTicket) {
     const wire::JoinToken token = w.invite(hub, {"db"});
-    w.machine(hub).is_disk_full = true;
+    w.disk(hub).is_full = true;
     const std::size_t node = w.join(token);
     EXPECT_EQ(verdict(node), wire::Verdict::failed);
-    w.machine(hub).is_disk_full = false;
+    w.disk(hub).is_full = false;
     EXPECT_TRUE(meet(node, hub, 40s));
 }
 
@@ -67,7 +67,7 @@ TEST_F(Tokens, ExpiredWithdrawnAndAlteredOnesAreRefused) {
     const wire::JoinToken old = w.invite(hub, {"db", {}, 60}), withdrawn = w.invite(hub, {"db"});
     ASSERT_TRUE(
         w.on(hub, [&](auto& all, auto now) { return all.issuing.withdraw(withdrawn.invitation.value.key, now); }));
-    w.skip(61s);
+    world.skip(61s);
     EXPECT_EQ(verdict(w.join(old)), wire::Verdict::expired);
     EXPECT_EQ(verdict(w.join(withdrawn)), wire::Verdict::withdrawn);
     // Its holder knows the secret, and writes a later expiry into the invitation.
@@ -83,39 +83,39 @@ TEST_F(Tokens, AFalseIssuerAtTheAddressGetsNothingThatItCanUse) {
     const wire::JoinToken token = w.invite(hub, {"db"});
     const std::size_t impostor = w.init("home", "gateway", w.usual_limits());
     const std::size_t victim = w.add(token);
-    w.machine(victim).seeds = {{id(hub), w.world().addr(impostor).addrs}};
-    w.world().start(victim);
+    world.installed(victim).seeds = {{id(hub), world.addr(impostor).addrs}};
+    world.start(victim);
     EXPECT_EQ(verdict(victim), std::nullopt);
-    EXPECT_EQ(w.world().counter(impostor, "admission.denied.token"), 0U) << "the handshake fails before any hello";
+    EXPECT_EQ(world.counter(impostor, "admission.denied.token"), 0U) << "the handshake fails before any hello";
 
     // A relay sees the application. It is of no use to another key, and does not have the secret.
-    const base::Bytes seen = w.machine(victim).application;
+    const base::Bytes seen = world.installed(victim).application;
     EXPECT_TRUE(std::ranges::search(seen, token.secret).empty());
     const std::size_t thief = w.add(token);
-    w.machine(thief).application = seen;
-    w.world().start(thief);
+    world.installed(thief).application = seen;
+    world.start(thief);
     EXPECT_EQ(verdict(thief), wire::Verdict::unknown);
     EXPECT_EQ(verdict(w.join(token)), wire::Verdict::granted) << "the token is still unused";
 }
 
 TEST_F(Tokens, AnHonestNodeJoinsWhileOthersGuessAtFullSpeed) {
-    Campaign campaign{find_attack("guess-token"), "home", {w.world().addr(hub)}, {}};
+    Campaign campaign{find_attack("guess-token"), "home", {world.addr(hub)}, {}};
     std::vector<std::size_t> guessers;
     for (std::uint8_t n = 0; n < 64; ++n)
-        guessers.push_back(w.world().add_hostile(campaign, base::SocketAddr::v4(198, 51, n % 4, n / 4 + 1, 4000)));
+        guessers.push_back(world.add_hostile(campaign, base::SocketAddr::v4(198, 51, n % 4, n / 4 + 1, 4000)));
     const auto guess_for = [&](base::Duration time) {
-        for (const base::TimePoint end = w.world().now() + time; w.world().now() < end; w.run_for(20ms))
+        for (const base::TimePoint end = world.now() + time; world.now() < end; w.run_for(20ms))
             for (const std::size_t guesser : guessers) {
-                w.world().hostile(guesser)->act(w.world().now());
-                w.world().turn(guesser);
+                world.hostile(guesser)->act(world.now());
+                world.turn(guesser);
             }
     };
     guess_for(3s);
     const std::size_t node = w.join(w.invite(hub, {"db"}));
     guess_for(2s);
     EXPECT_TRUE(w.knows(hub, node));
-    EXPECT_GT(w.world().counter(hub, "admission.denied.token"), 500U);
-    EXPECT_EQ(w.world().counter(hub, "admission.redeemed"), 1U);
+    EXPECT_GT(world.counter(hub, "admission.denied.token"), 500U);
+    EXPECT_EQ(world.counter(hub, "admission.redeemed"), 1U);
 }
 
 TEST_F(Tokens, ARemovedNodeNeedsOneThatWasMadeAfterwards) {
@@ -123,10 +123,11 @@ TEST_F(Tokens, ARemovedNodeNeedsOneThatWasMadeAfterwards) {
     const std::size_t node = w.join(token);
     ASSERT_TRUE(meet(node, hub, kSoon));
     ASSERT_TRUE(remove(hub, node));
-    w.machine(node).ticket.clear();
+    w.disk(node).contents.erase(stack::kTicketFile);
     restart(node);
     EXPECT_EQ(verdict(node), wire::Verdict::removed);
-    w.machine(node).application = wire::sign_application(w.invite(hub, {"db"}), id(node), wire::Lifetime::lasting);
+    world.installed(node).application =
+        wire::sign_application(w.invite(hub, {"db"}), id(node), wire::Lifetime::lasting);
     restart(node);
     EXPECT_TRUE(meet(node, hub, 40s));
 }
@@ -135,11 +136,11 @@ TEST_F(Tokens, AnEphemeralNodeIsForgottenAndHasNoGrace) {
     const std::size_t node = w.join(w.invite(hub, {"job", {}, 3600, 1, wire::Lifetime::ephemeral}));
     ASSERT_TRUE(meet(node, hub, kSoon));
     EXPECT_NE(w.services(hub).issuing.roster().find(id(node)), nullptr);
-    w.world().leave(node);
+    world.leave(node);
     w.run_for(kSoon);
     EXPECT_EQ(w.services(hub).issuing.roster().find(id(node)), nullptr);
-    w.skip(25h);
-    w.world().start(node);
+    world.skip(25h);
+    world.start(node);
     EXPECT_EQ(verdict(node), wire::Verdict::lapsed);
 }
 

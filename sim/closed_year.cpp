@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "sim/closed_world.hpp"
+#include "sim/operator.hpp"
 
 namespace grapevine::sim {
 
@@ -11,12 +11,13 @@ namespace {
 
 class ClosedYear {
 public:
-    explicit ClosedYear(const ClosedYearConfig& config)
-        : config_(config), rng_(config.seed), closed_(config.seed, kPace) {}
+    explicit ClosedYear(const ClosedYearConfig& config) : config_(config), rng_(config.seed), world_({}, config.seed) {
+        world_.set_pace(kPace);
+    }
     ClosedYearReport run();
 
 private:
-    static constexpr std::uint64_t kPace = 360;
+    static constexpr int kPace = 360;
     static constexpr base::Duration kHour = std::chrono::seconds(10);
     static constexpr std::int64_t kSkewMaxS = 2 * 3600;
     static constexpr std::size_t kIssuers = 2, kSettledAfter = 3, kMissedMax = 12, kAwayMax = 6, kSleepMax = 6 * 24;
@@ -31,7 +32,7 @@ private:
         std::size_t remover = 0;
     };
 
-    [[nodiscard]] bool runs(std::size_t node) { return closed_.world().power(node) == Power::running; }
+    [[nodiscard]] bool runs(std::size_t node) { return world_.power(node) == Power::running; }
     [[nodiscard]] bool is_settled(std::size_t node) {
         return runs(node) && !members_[node].removed_at && members_[node].good_hours >= kSettledAfter;
     }
@@ -48,7 +49,8 @@ private:
 
     ClosedYearConfig config_;
     base::Rng rng_;
-    ClosedWorld closed_;
+    StackWorld world_;
+    Operator owner_{world_};
     std::vector<Member> members_;  // The issuers come first.
     std::size_t hour_ = 0;
     std::size_t issuers_stay_until_ = 24;
@@ -56,7 +58,7 @@ private:
 };
 
 std::uint64_t ClosedYear::expiry_of(std::size_t node) {
-    const auto ticket = wire::read_ticket(closed_.machine(node).ticket);
+    const auto ticket = wire::read_ticket(owner_.saved_ticket(node));
     return ticket ? ticket->value.expires_unix_s : 0;
 }
 
@@ -65,37 +67,37 @@ void ClosedYear::find(std::size_t node, const std::string& what) {
 }
 
 void ClosedYear::add_member(std::size_t issuer) {
-    const std::size_t node = closed_.add(closed_.invite(issuer, {"worker", {}, 86'400}));
-    closed_.machine(node).clock_ahead_s = static_cast<std::int64_t>(rng_.below(2 * kSkewMaxS)) - kSkewMaxS;
+    const std::size_t node = owner_.add(owner_.invite(issuer, {"worker", {}, 86'400}));
+    world_.set_clock(node, std::chrono::seconds(static_cast<std::int64_t>(rng_.below(2 * kSkewMaxS)) - kSkewMaxS));
     members_.emplace_back();
-    closed_.world().start(node);
+    world_.start(node);
     ++report_.joins;
 }
 
 void ClosedYear::begin() {
-    wire::IssuerCertificate limits = closed_.usual_limits();
+    wire::IssuerCertificate limits = owner_.usual_limits();
     if (!config_.has_grace) limits.grace_s = 0;
-    closed_.init("home", "hub", limits);
+    owner_.init("home", "hub", limits);
     members_.emplace_back();
     add_member(0);
-    closed_.run_for(kHour);
-    closed_.delegate(1, limits);
+    owner_.run_for(kHour);
+    owner_.delegate(1, limits);
     while (members_.size() < config_.nodes)
         add_member(rng_.index(kIssuers));
-    closed_.listener = [this](std::size_t node, const stack::Event& event) { listen(node, event); };
+    world_.on_event([this](std::size_t node, const stack::Event& event) { listen(node, event); });
 }
 
 void ClosedYear::listen(std::size_t node, const stack::Event& event) {
     if (std::holds_alternative<stack::TicketReplaced>(event)) ++report_.renewals;
     const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
     if (changed == nullptr || changed->change != stack::EntryChange::expelled || !is_settled(node)) return;
-    if (const auto other = closed_.world().find(changed->id); other && is_settled(*other))
+    if (const auto other = world_.find(changed->id); other && is_settled(*other))
         find(*other, "was expelled by node " + std::to_string(node));
 }
 
 void ClosedYear::send_away(std::size_t node, std::size_t hours) {
     if (!runs(node)) return;
-    rng_.chance(0.5) && hours > 0 ? closed_.world().pause(node) : closed_.crash(node);
+    rng_.chance(0.5) && hours > 0 ? world_.pause(node) : owner_.crash(node);
     members_[node].good_hours = members_[node].missed_hours = 0;
     members_[node].back_at = hour_ + hours;
 }
@@ -104,18 +106,18 @@ void ClosedYear::bring_back() {
     for (std::size_t node = 0; node < members_.size(); ++node) {
         const Member& member = members_[node];
         const bool has_given_up = member.removed_at && hour_ > *member.removed_at + kRemovedTries;
-        if (has_given_up && runs(node)) closed_.crash(node);
+        if (has_given_up && runs(node)) owner_.crash(node);
         if (has_given_up || runs(node) || hour_ < member.back_at) continue;
-        if (member.removed_at) closed_.machine(node).files.clear();
-        if (!member.removed_at && expiry_of(node) < closed_.wall().unix_ms / 1000) ++report_.returns_after_expiry;
-        closed_.world().power(node) == Power::paused ? closed_.world().resume(node) : closed_.world().start(node);
+        if (member.removed_at) owner_.disk(node).contents.erase("records");
+        if (!member.removed_at && expiry_of(node) < world_.wall().unix_ms / 1000) ++report_.returns_after_expiry;
+        world_.power(node) == Power::paused ? world_.resume(node) : world_.start(node);
     }
 }
 
 void ClosedYear::replace(std::size_t node, std::size_t issuer) {
     members_[node].removed_at = hour_;
     const auto removed =
-        closed_.on(issuer, [&](auto& all, auto now) { return all.issuing.remove(closed_.world().id(node), now); });
+        owner_.on(issuer, [&](auto& all, auto now) { return all.issuing.remove(world_.id(node), now); });
     if (!removed) return find(node, "cannot be removed: " + removed.error().message);
     members_[node].remover = issuer;
     ++report_.removals;
@@ -156,17 +158,17 @@ void ClosedYear::judge() {
     report_.hours_without_issuer += has_issuer ? 0 : 1;
     if (runs(0))
         report_.records_most =
-            std::max(report_.records_most, closed_.services(0).admission.state().gatekeeper().records().size());
+            std::max(report_.records_most, owner_.services(0).admission.state().gatekeeper().records().size());
     std::vector<std::size_t> settled;
     for (std::size_t node = 0; node < members_.size(); ++node) {
         if (runs(node) && has_issuer) ++members_[node].good_hours;
         if (is_settled(node)) settled.push_back(node);
     }
-    const std::uint64_t latest_clock_s = closed_.wall().unix_ms / 1000 + kSkewMaxS;
+    const std::uint64_t latest_clock_s = world_.wall().unix_ms / 1000 + kSkewMaxS;
     for (const std::size_t node : settled) {
         if (expiry_of(node) <= latest_clock_s) find(node, "is shut out: it has no valid ticket");
         const bool is_known = std::ranges::all_of(settled, [&](std::size_t other) {
-            return closed_.knows(other, node) || members_[other].good_hours < kMissedMax;
+            return owner_.knows(other, node) || members_[other].good_hours < kMissedMax;
         });
         members_[node].missed_hours = is_known ? 0 : members_[node].missed_hours + 1;
         if (members_[node].missed_hours >= kMissedMax) find(node, "is missing from a directory");
@@ -176,7 +178,7 @@ void ClosedYear::judge() {
         if (!member.removed_at) continue;
         if (is_settled(member.remover)) ++member.told_hours;
         for (const std::size_t other : member.told_hours < kSettledAfter ? std::vector<std::size_t>() : settled)
-            if (closed_.knows(other, node))
+            if (owner_.knows(other, node))
                 find(node, "was removed, and is in the directory of node " + std::to_string(other));
     }
 }
@@ -186,12 +188,12 @@ ClosedYearReport ClosedYear::run() {
     for (; hour_ < 24 * config_.days && report_.findings.empty(); ++hour_) {
         disturb();
         bring_back();
-        closed_.run_for(kHour);
+        owner_.run_for(kHour);
         judge();
         if (config_.on_day && hour_ % 24 == 23) config_.on_day(hour_ / 24 + 1);
     }
-    closed_.world().stop_all();
-    std::ranges::copy(closed_.world().faults(), std::back_inserter(report_.findings));
+    world_.stop_all();
+    std::ranges::copy(world_.faults(), std::back_inserter(report_.findings));
     return report_;
 }
 

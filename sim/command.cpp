@@ -95,7 +95,7 @@ int list(const CommandOptions& options, std::ostream& out, std::ostream& err) {
 
 }  // namespace
 
-std::string quoted(std::string_view text) {
+std::string quote(std::string_view text) {
     std::string out = "\"";
     for (const char c : base::printable(text, text.size()))
         out += c == '"' || c == '\\' ? std::string{'\\', c} : std::string(1, c);

@@ -37,7 +37,7 @@ struct CommandOptions {
 };
 
 // As a string of JSON.
-std::string quoted(std::string_view text);
+std::string quote(std::string_view text);
 // Errors name the kind of file and its path.
 base::Result<std::string> read_file(std::string_view kind, const std::string& path);
 // "7" or "1..20".

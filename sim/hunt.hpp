@@ -5,7 +5,8 @@
 //
 // Rules
 //  1. A failing seed is saved in the folder as a case (workload_case.hpp), and then shrunk. Failures that differ only
-//     in numbers are duplicates, which are counted but not shrunk.
+//     in numbers are duplicates, which are counted but not shrunk. Expected failures (expected_failures.hpp) are passed
+//     over.
 //  2. The totals in the folder are updated every kTotalsEvery and at the end, also after an interrupt.
 //  3. If no first seed is given, the hunt continues where the last one in that folder ended.
 

@@ -27,7 +27,7 @@ WorkloadReport pretend(const WorkloadOptions& options, Memory) {
     }
     report.operations = report.done.size();
     report.faults = 1;
-    const std::size_t needed_node = spare_nodes(options.seed).front();
+    const std::size_t needed_node = spare_nodes(options).front();
     const auto& absent = options.absent;
     const bool is_there = std::find(absent.begin(), absent.end(), needed_node) == absent.end();
     if (options.seed % 7 == kBadSeed && needed == 2 && is_there)
@@ -80,7 +80,7 @@ TEST_F(HuntTest, MakesWhatItFindsSmallAndKeepsItAsACase) {
     EXPECT_EQ(kept->finding, "message 3 is lost");
     ASSERT_EQ(kept->options.steps->size(), 2U);
     EXPECT_EQ(kept->options.steps->front().number, 2U);
-    std::vector<std::size_t> all_but_one = spare_nodes(kBadSeed);
+    std::vector<std::size_t> all_but_one = spare_nodes({kBadSeed});
     all_but_one.erase(all_but_one.begin());
     EXPECT_EQ(kept->options.absent, all_but_one);
     EXPECT_FALSE(pretend(kept->options, Memory::plain).findings.empty()) << "it fails as it was kept";

@@ -14,6 +14,7 @@
 #include <sstream>
 
 #include "base/encoding.hpp"
+#include "sim/expected_failures.hpp"
 #include "sim/workload_case.hpp"
 #include "sim/workload_search.hpp"
 
@@ -41,7 +42,7 @@ public:
         Catch one;
         const auto lived = std::chrono::duration_cast<std::chrono::milliseconds>(report.simulated).count();
         one.done = {1, report.operations, report.faults, 0, static_cast<std::uint64_t>(lived) * report.nodes, seed + 1};
-        if (report.findings.empty()) return one;
+        if (report.findings.empty() || expected_failure(report) != nullptr) return one;
         one.done.failed = 1;
         const std::string& finding = report.findings.front();
         const auto [known, is_new] = known_.try_emplace(kind_of(finding), seed);
@@ -54,8 +55,8 @@ private:
         const std::string command = "grapevine sim workload --seed " + std::to_string(seed) + " --operations " +
                                     std::to_string(command_.operations);
         if (command_.output == Output::json)
-            return "{\"seed\": " + std::to_string(seed) + ", \"finding\": " + sim::quoted(finding) +
-                   ", \"replay\": \"" + command + "\"}\n";
+            return "{\"seed\": " + std::to_string(seed) + ", \"finding\": " + quote(finding) + ", \"replay\": \"" +
+                   command + "\"}\n";
         return "seed " + std::to_string(seed) + " FAILED as seed " + std::to_string(first) +
                " did\n  replay: " + command + "\n";
     }
@@ -70,10 +71,10 @@ private:
         const std::string command = "grapevine sim workload --case " + path;
         std::ostringstream text;
         if (command_.output == Output::json) {
-            text << "{\"seed\": " << options.seed << ", \"finding\": " << sim::quoted(finding)
+            text << "{\"seed\": " << options.seed << ", \"finding\": " << quote(finding)
                  << ", \"operations\": " << again.done.size()
                  << ", \"repeats\": " << (again.findings.empty() ? "false" : "true")
-                 << ", \"replay\": " << sim::quoted(command) << "}\n";
+                 << ", \"replay\": " << quote(command) << "}\n";
             return text.str();
         }
         text << "seed " << options.seed << " FAILED\n";

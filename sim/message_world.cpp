@@ -135,7 +135,7 @@ void MessageWorld::take_own(OwnEvent& event) {
                    [&](ExchangeTimeout& e) { end_exchange(node, e.exchange, "no answer in time"); },
                    [&](LinkFailed& e) { lose(node, peer, e.link, node::LinkEnd::dial_failed, "no address is known"); },
                    [&](NobodyThere& e) { on_nobody_there(node, peer, e); },
-                   [](RelayChanged&) {},
+                   [](HostTask&) {},
                },
                event.what);
     if (power(node) == Power::running) rearm(node);

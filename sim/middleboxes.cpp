@@ -8,6 +8,13 @@ namespace grapevine::sim {
 
 namespace {
 
+constexpr std::uint8_t kOneToOneByte = 8;  // The second one of such addresses.
+
+base::SocketAddr in_network(base::SocketAddr addr, const base::SocketAddr& network) {
+    std::copy_n(network.ip.begin(), 3, addr.ip.begin());
+    return addr;
+}
+
 base::SocketAddr without_port(base::SocketAddr addr) {
     addr.port = 0;
     return addr;
@@ -31,6 +38,51 @@ std::size_t Middleboxes::add_nat(const paths::NatBehavior& behavior, std::option
     return number;
 }
 
+std::size_t Middleboxes::add_one_to_one(const base::SocketAddr& inner) {
+    const auto outer = base::SocketAddr::v4(81, kOneToOneByte, static_cast<std::uint8_t>(++outers_), 0, 0);
+    nats_.push_back({paths::Nat({}, outer, rng_), std::nullopt, std::nullopt, inner});
+    return by_outer_[outer] = nats_.size() - 1;
+}
+
+bool Middleboxes::are_together(std::size_t one, std::size_t other) const {
+    return sites_.contains(one) && sites_.contains(other) && sites_.at(one) == sites_.at(other);
+}
+
+bool Middleboxes::passes(std::size_t from, std::size_t to, std::size_t bytes) const {
+    const auto lets_through = [&](std::size_t node) {
+        return has_udp(node) && (!udp_max_.contains(node) || bytes <= udp_max_.at(node));
+    };
+    return (lets_through(from) && lets_through(to)) || are_together(from, to);
+}
+
+base::SocketAddr Middleboxes::outer_addr(std::size_t node, base::SocketAddr own) const {
+    if (own.family == base::IpFamily::v6) return own;
+    for (auto nat = nat_of(node); nat; nat = nats_[*nat].carrier) {
+        const Box& box = nats_[*nat];
+        own.ip = box.one_to_one ? in_network(own, box.nat.outer()).ip : box.nat.outer().ip;
+    }
+    return own;
+}
+
+std::optional<std::size_t> Middleboxes::connects(std::size_t node, const base::SocketAddr& to) const {
+    if (to.is_loopback()) return node;
+    if (const auto nat = nat_at(to, std::nullopt)) {
+        const auto& inner = nats_[*nat].one_to_one;
+        return inner && nat != nat_of(node) ? find_machine_(in_network(to, *inner)) : std::nullopt;
+    }
+    const auto machine = find_machine_(to);
+    const auto nat = machine ? nat_of(*machine) : std::nullopt;
+    const bool is_open = !nat || nat == nat_of(node) || (to.family == base::IpFamily::v6 && nats_[*nat].one_to_one);
+    return is_open ? machine : std::nullopt;
+}
+
+std::size_t Middleboxes::restarts_between(std::size_t node, std::size_t other) const {
+    std::size_t restarts = 0;
+    for (auto nat = nat_of(node); nat && nat != nat_of(other); nat = nats_[*nat].carrier)
+        restarts += nats_[*nat].restarts;
+    return restarts;
+}
+
 void Middleboxes::put_behind(std::size_t node, std::size_t nat) {
     behind_[node] = nat;
     for (std::optional<std::size_t> next = nat; next; next = nats_[*next].carrier)
@@ -44,6 +96,9 @@ std::optional<std::size_t> Middleboxes::nat_of(std::size_t node) const {
 
 void Middleboxes::restart_router(std::size_t nat, RouterAddress address) {
     Box& box = nats_[nat];
+    if (box.one_to_one) return;
+    ++box.restarts;
+    box.flows.clear();
     if (address == RouterAddress::same) return box.nat.forget();
     by_outer_.erase(box.nat.outer());
     box.nat.forget(new_outer(box.carrier));
@@ -52,15 +107,27 @@ void Middleboxes::restart_router(std::size_t nat, RouterAddress address) {
 
 std::optional<std::size_t> Middleboxes::nat_at(const base::SocketAddr& addr,
                                                const std::optional<std::size_t>& within) const {
-    const auto found = by_outer_.find(without_port(addr));
+    base::SocketAddr outer = without_port(addr);
+    if (outer.ip[1] == kOneToOneByte) outer.ip[3] = 0;
+    const auto found = by_outer_.find(outer);
     if (found == by_outer_.end() || nats_[found->second].carrier != within) return std::nullopt;
     return found->second;
 }
 
+std::optional<Middleboxes::Departure> Middleboxes::depart_v6(std::size_t node, const base::SocketAddr& own,
+                                                             const base::SocketAddr& to, base::TimePoint now) {
+    const auto machine = find_machine_(to);
+    if (!machine) return std::nullopt;
+    if (const auto near = nat_of(node)) nats_[*near].flows[{own, to}] = now;
+    const auto far = nat_of(*machine);
+    return Departure{own, *machine, far == nat_of(node) ? std::nullopt : far};
+}
+
 std::optional<Middleboxes::Departure> Middleboxes::depart(std::size_t node, const base::SocketAddr& own,
                                                           const base::SocketAddr& to, base::TimePoint now) {
-    if (!has_udp(node)) return std::nullopt;
     const auto machine = find_machine_(to);
+    if (!has_udp(node) && !(machine && are_together(node, *machine))) return std::nullopt;
+    if (to.family == base::IpFamily::v6) return depart_v6(node, own, to, now);
     base::SocketAddr from = own;
     std::optional<std::size_t> within = nat_of(node);
     std::optional<std::size_t> left;
@@ -73,7 +140,8 @@ std::optional<Middleboxes::Departure> Middleboxes::depart(std::size_t node, cons
             return Departure{from, *receiver, nat};
         }
         if (!within) return std::nullopt;
-        from = nats_[*within].nat.leave(from, to, now);
+        Box& box = nats_[*within];
+        from = box.one_to_one ? in_network(from, box.nat.outer()) : box.nat.leave(from, to, now);
         seen_as_[from] = node;
         left = within;
         within = nats_[*within].carrier;
@@ -82,6 +150,13 @@ std::optional<Middleboxes::Departure> Middleboxes::depart(std::size_t node, cons
 
 std::optional<Middleboxes::Arrival> Middleboxes::arrive(std::size_t nat, base::SocketAddr to,
                                                         const base::SocketAddr& from, base::TimePoint now) const {
+    if (const Box& box = nats_[nat]; box.one_to_one || to.family == base::IpFamily::v6) {
+        const auto flow = box.flows.find({to, from});
+        const bool is_answer = flow != box.flows.end() && now - flow->second <= paths::NatBehavior{}.lifetime;
+        if (to.family == base::IpFamily::v4) to = in_network(to, *box.one_to_one);
+        const auto machine = is_answer || box.one_to_one ? find_machine_(to) : std::nullopt;
+        return machine && nat_of(*machine) == nat ? std::optional(Arrival{*machine, to}) : std::nullopt;
+    }
     while (true) {
         const paths::Nat& box = nats_[nat].nat;
         if (without_port(to) != box.outer()) return std::nullopt;  // It has another address by now.

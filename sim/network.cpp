@@ -7,7 +7,7 @@ namespace grapevine::sim {
 namespace {
 
 constexpr std::uint64_t kPairStride = 0x9e3779b97f4a7c15ULL;
-constexpr std::size_t kFirstRelay = std::size_t{1} << 31U;  // Among the nodes, for latencies.
+constexpr std::size_t kUdpHeaders = 28, kRelayHeaders = 90;  // The latter: IP, TCP, WebSocket and the relay's frame.
 
 }  // namespace
 
@@ -27,8 +27,9 @@ Fate Network::send(std::size_t from, std::size_t to, std::size_t bytes, base::Ti
     if (bytes > config_.mtu) return lose(Drop::mtu, counters_.lost_mtu);
     if (config_.loss > 0.0 && rng_.chance(config_.loss)) return lose(Drop::loss, counters_.lost_random);
     if (link_loses(from, to)) return lose(Drop::loss, counters_.lost_random);
+    if (is_uplink_full(from, now)) return lose(Drop::slow_queue, counters_.lost_slow_queue);
     Fate fate;
-    fate.arrival = delay(from, to);
+    fate.arrival = delay(from, to) + uplink_wait(from, bytes + kUdpHeaders, now);
     const auto wait = queue_wait(to, bytes, now + *fate.arrival);
     if (!wait) return lose(Drop::slow_queue, counters_.lost_slow_queue);
     *fate.arrival += *wait;
@@ -46,11 +47,26 @@ Fate Network::send_relayed(std::size_t from, std::size_t relay, std::size_t to, 
     counters_.bytes += bytes;
     if (group_of(from) != group_of(to)) return lose(Drop::partition, counters_.lost_partition);
     if (link_loses(from, to)) return lose(Drop::loss, counters_.lost_random);
-    base::Duration legs = latency(from, kFirstRelay + relay) + latency(kFirstRelay + relay, to);
+    base::Duration legs = uplink_wait(from, bytes + kRelayHeaders, now);
+    for (const std::size_t end : {from, to})
+        if (end != relay) legs += latency(end, relay);
     if (const LinkFault* link = hurt(from, to)) legs += link->delay;
     const auto wait = queue_wait(to, bytes, now + legs);
     if (!wait) return lose(Drop::slow_queue, counters_.lost_slow_queue);
     return {Drop::none, legs + *wait, std::nullopt};
+}
+
+bool Network::is_uplink_full(std::size_t from, base::TimePoint now) const {
+    const auto thin = thin_.find(from);
+    return thin != thin_.end() && thin->second.busy_until - now > kThinQueueBytes * thin->second.byte_time;
+}
+
+base::Duration Network::uplink_wait(std::size_t from, std::size_t bytes, base::TimePoint now) {
+    const auto thin = thin_.find(from);
+    if (thin == thin_.end()) return {};
+    ThinUplink& uplink = thin->second;
+    uplink.busy_until = std::max(uplink.busy_until, now) + static_cast<int>(bytes) * uplink.byte_time;
+    return uplink.busy_until - now;
 }
 
 base::Duration Network::delay(std::size_t from, std::size_t to) {
@@ -120,6 +136,7 @@ void Network::partition(const std::vector<std::vector<std::size_t>>& groups) {
 void Network::heal() {
     groups_.clear();
     blocked_.clear();
+    unplugged_.clear();
     hurt_.clear();
 }
 

@@ -12,10 +12,11 @@
 //     probability a packet is held back by another reorder_delay.
 //  6. A slow node adds its delay to each packet in and out and serialises those that come in at its rate; beyond
 //     kSlowQueueMax of waiting a packet is dropped, as by the queue of a router.
-//  7. What goes through a relay takes the latency of both legs. Of the other rules, only partitions (each part has a
-//     relay of its own, as it were) and slow nodes apply: the relay's connections are TCP.
+//  7. What goes through a relay takes the latency of both legs. Of the other rules, only partitions (a relay that is no
+//     node is in each part) and slow nodes apply: the relay's connections are TCP.
 //  8. A hurt link adds its delay to what passes between two nodes, in both directions, and loses packets with its own
 //     probability; this holds for every path between them, also through relays.
+//  9. A thin uplink serialises what a node sends. It drops datagrams beyond kThinQueueBytes.
 // Nodes are numbered from 0 in the order in which they were added. Not the network's business: whether a node is up.
 
 #include <algorithm>
@@ -33,6 +34,10 @@
 namespace grapevine::sim {
 
 inline constexpr base::Duration kSlowQueueMax = std::chrono::seconds(2);
+
+inline constexpr int kThinQueueBytes = 65536;
+// Relays that no node serves are hosts with numbers from here on.
+inline constexpr std::size_t kFirstRelay = std::size_t{1} << 31U;
 
 struct NetworkConfig {
     base::Duration latency_min = std::chrono::milliseconds(1);
@@ -75,7 +80,7 @@ public:
     Network(const NetworkConfig& config, std::uint64_t seed);
 
     Fate send(std::size_t from, std::size_t to, std::size_t bytes, base::TimePoint now);
-    // Relays are numbered from 0, too.
+    // `relay` is the number of a host.
     Fate send_relayed(std::size_t from, std::size_t relay, std::size_t to, std::size_t bytes, base::TimePoint now);
 
     // The constant latency of a pair, slowness included.
@@ -91,11 +96,23 @@ public:
     void unblock(std::size_t from, std::size_t to) { blocked_.erase({from, to}); }
     // rate_bytes 0: no limit. A delay and rate of zero end the slowness.
     void slow(std::size_t node, base::Duration delay, std::uint64_t rate_bytes);
+    void set_thin_uplink(std::size_t node, base::Duration byte_time) { thin_[node].byte_time = byte_time; }
+    // The node has no network at all, until plug_in() or heal().
+    void unplug(std::size_t node) { unplugged_.insert(node); }
+    void plug_in(std::size_t node) { unplugged_.erase(node); }
+    [[nodiscard]] bool is_unplugged(std::size_t node) const { return unplugged_.contains(node); }
+    // Whether TCP gets from a node to the host of a relay.
+    [[nodiscard]] bool reaches_relay(std::size_t node, std::size_t relay) const {
+        return relay >= kFirstRelay ? !is_unplugged(node) : group_of(node) == group_of(relay);
+    }
     void set_loss(double loss) { config_.loss = loss; }
     void hurt_link(std::size_t a, std::size_t b, const LinkFault& fault) { hurt_[std::minmax(a, b)] = fault; }
     void heal_link(std::size_t a, std::size_t b) { hurt_.erase(std::minmax(a, b)); }
 
-    [[nodiscard]] std::size_t group_of(std::size_t node) const { return node < groups_.size() ? groups_[node] : 0; }
+    [[nodiscard]] std::size_t group_of(std::size_t node) const {
+        if (is_unplugged(node)) return ~node;
+        return node < groups_.size() ? groups_[node] : 0;
+    }
     [[nodiscard]] const NetworkConfig& config() const { return config_; }
     [[nodiscard]] const NetworkCounters& counters() const { return counters_; }
 
@@ -106,6 +123,12 @@ private:
         base::TimePoint busy_until;
     };
 
+    struct ThinUplink {
+        base::Duration byte_time{};
+        base::TimePoint busy_until;
+    };
+    [[nodiscard]] bool is_uplink_full(std::size_t from, base::TimePoint now) const;
+    base::Duration uplink_wait(std::size_t from, std::size_t bytes, base::TimePoint now);
     Fate lose(Drop drop, std::uint64_t& counter);
     [[nodiscard]] const LinkFault* hurt(std::size_t a, std::size_t b) const;
     bool link_loses(std::size_t from, std::size_t to);
@@ -120,6 +143,8 @@ private:
     std::vector<std::size_t> groups_;  // By node; empty: no partition.
     std::set<std::pair<std::size_t, std::size_t>> blocked_;
     std::vector<Slow> slow_;
+    std::map<std::size_t, ThinUplink> thin_;
+    std::set<std::size_t> unplugged_;
     std::map<std::pair<std::size_t, std::size_t>, LinkFault> hurt_;  // By both ends, the smaller one first.
     NetworkCounters counters_;
 };

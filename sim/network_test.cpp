@@ -126,14 +126,14 @@ TEST(Network, ARelayTakesTheTimeOfBothLegsAndLosesNothing) {
     config.loss = 1.0;
     Network network(config, 5);
     network.block(0, 1);
-    const Fate fate = network.send_relayed(0, 0, 1, 100, at(0s));
+    const Fate fate = network.send_relayed(0, 7, 1, 100, at(0s));
     ASSERT_TRUE(fate.arrival);
     EXPECT_GE(*fate.arrival, 20ms);
-    EXPECT_EQ(*fate.arrival, *network.send_relayed(1, 0, 0, 100, at(0s)).arrival);
-    EXPECT_NE(*fate.arrival, *network.send_relayed(0, 1, 1, 100, at(0s)).arrival) << "another relay is elsewhere";
+    EXPECT_EQ(*fate.arrival, *network.send_relayed(1, 7, 0, 100, at(0s)).arrival);
+    EXPECT_NE(*fate.arrival, *network.send_relayed(0, 8, 1, 100, at(0s)).arrival) << "another relay is elsewhere";
     EXPECT_EQ(network.counters().relayed, 3U);
     network.partition({{0}, {1}});
-    EXPECT_EQ(network.send_relayed(0, 0, 1, 100, at(0s)).drop, Drop::partition);
+    EXPECT_EQ(network.send_relayed(0, 7, 1, 100, at(0s)).drop, Drop::partition);
 }
 
 }  // namespace

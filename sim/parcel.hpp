@@ -3,6 +3,7 @@
 // The events of a simulation: packets between machines, and timers.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <variant>
@@ -59,7 +60,7 @@ struct DatagramBody {
     quic::Ecn ecn = quic::Ecn::not_ect;
     base::Bytes payload;
     std::optional<std::size_t> nat;    // Which decides at the arrival who gets it.
-    std::optional<std::size_t> relay;  // By which it comes; then there are no addresses.
+    std::optional<std::size_t> relay;  // The host by which it comes; then there are no addresses.
 };
 
 struct Packet {
@@ -97,13 +98,13 @@ struct NobodyThere {
     LinkId link = 0;
     base::SocketAddr addr;
 };
-// A relay broke down or came back, and the node learns of it.
-struct RelayChanged {};
+// What a StackWorld does later for a process.
+using HostTask = std::function<void()>;
 struct OwnEvent {
     std::size_t node = 0;  // Whose event it is.
     std::size_t peer = 0;
     std::uint32_t incarnation = 0;  // Of the node: an event for an earlier process is void.
-    std::variant<DialRetry, ProbeRetry, MessageRetry, IdleCheck, ExchangeTimeout, LinkFailed, NobodyThere, RelayChanged>
+    std::variant<DialRetry, ProbeRetry, MessageRetry, IdleCheck, ExchangeTimeout, LinkFailed, NobodyThere, HostTask>
         what;
 };
 

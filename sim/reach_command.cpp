@@ -12,7 +12,7 @@ namespace {
 std::string json_of(const Expectation& expected) {
     std::string causes;
     for (const std::string_view cause : expected.causes)
-        causes += (causes.empty() ? "" : ", ") + sim::quoted(cause);
+        causes += (causes.empty() ? "" : ", ") + quote(cause);
     const auto text = [](bool must) { return must ? "true" : "false"; };
     return std::string("{\"a\": ") + text(expected.a_reaches_b) + ", \"b\": " + text(expected.b_reaches_a) +
            ", \"causes\": [" + causes + "]}";
@@ -28,7 +28,7 @@ void print_case_json(std::uint64_t seed, const ReachCase& reach, const ReachRepo
     if (report.recovered_after) out << ", \"recovered_ms\": " << *report.recovered_after / std::chrono::milliseconds(1);
     out << ", \"findings\": [";
     for (std::size_t i = 0; i < report.findings.size(); ++i)
-        out << (i == 0 ? "" : ", ") << sim::quoted(report.findings[i]);
+        out << (i == 0 ? "" : ", ") << quote(report.findings[i]);
     out << "]}\n";
 }
 

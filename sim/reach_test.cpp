@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "paths/relay_addrs.hpp"
+#include "sim/reach_sites.hpp"
 #include "sim/reach_trial.hpp"
-#include "sim/site_world.hpp"
 #include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -66,6 +66,25 @@ TEST(Reach, AWholeMeshBehindOneRouterIsReached) {
                         .relay = RelayPlace::first_gateway});
 }
 
+// No member joins the public gateway, so nothing but its own new relay makes it change its summary.
+TEST(Reach, AWholeMeshBehindOneRouterIsReachedByAGatewayThatIsAlone) {
+    bool has_arrived = false;
+    ReachSites sites({.meshes = Meshes::two,
+                      .router_b = Router::home,
+                      .gateway = GatewayPlace::inside,
+                      .relay = RelayPlace::first_gateway},
+                     1, [&](Role, const stack::Event& event) {
+                         has_arrived |= stack::report_in<delivery::Handle>(event) != nullptr;
+                     });
+    for (const Role role : {kGatewayA, kGatewayB, kWorkerB})
+        sites.start(role);
+    sites.run_for(10s);
+    ASSERT_TRUE(sites.stack(kGatewayA).services()->delivery.submit({{"mesh2.b"}, {}, {}, {}}, sites.now()));
+    sites.turn(kGatewayA);
+    sites.run_for(5s);
+    EXPECT_TRUE(has_arrived);
+}
+
 TEST(Reach, ANodeWithoutUdpJoinsAClosedMeshAndVisitsAnother) {
     expect_all_through({.access = Access::closed,
                         .meshes = Meshes::two,
@@ -103,7 +122,7 @@ TEST(Reach, ARelayedPairIsBackSoonAfterItsRelay) {
 class BusyWorld {
 public:
     explicit BusyWorld(const ReachCase& reach)
-        : world(reach, 1, [this](Role role, stack::Event& event) {
+        : world(reach, 1, [this](Role role, const stack::Event& event) {
               if (const auto* handle = stack::report_in<delivery::Handle>(event))
                   world.stack(role).services()->delivery.answer(handle->handle, {}, world.now());
           }) {
@@ -133,7 +152,7 @@ public:
             [](const auto& path) { return path.row.is_active && !paths::is_relayed(path.row.remote); });
     }
 
-    SiteWorld world;
+    ReachSites world;
 
 private:
     std::array<std::string, 2> names_;

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "paths/relay_addrs.hpp"
-#include "sim/site_world.hpp"
+#include "sim/reach_sites.hpp"
 #include "stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -39,7 +39,7 @@ struct Errand {
 class ReachTrial {
 public:
     ReachTrial(const ReachCase& reach, std::uint64_t seed)
-        : reach_(reach), world_(reach, seed, [this](Role role, stack::Event& event) { hear(role, event); }) {}
+        : reach_(reach), world_(reach, seed, [this](Role role, const stack::Event& event) { hear(role, event); }) {}
 
     ReachReport run() {
         for (const Role role : {kGatewayA, kGatewayB, kWorkerA, kWorkerB}) {
@@ -70,9 +70,9 @@ private:
 
     void change() {
         if (reach_.change != Midway::relay_away) return world_.change_network();
-        world_.switch_relay(SiteWorld::RelayPower::off);
+        world_.switch_relay(ReachSites::RelayPower::off);
         world_.run_for(kRelayAway);
-        world_.switch_relay(SiteWorld::RelayPower::on);
+        world_.switch_relay(ReachSites::RelayPower::on);
         note("the relay is back");
     }
 
@@ -157,7 +157,7 @@ private:
             errands_[worker].open.reset();
     }
 
-    void hear(Role role, stack::Event& event) {
+    void hear(Role role, const stack::Event& event) {
         if (const auto* handle = stack::report_in<delivery::Handle>(event))
             world_.stack(role).services()->delivery.answer(handle->handle, {}, world_.now());
         if (const auto* finished = stack::report_in<delivery::Finished>(event)) on_finished(role, *finished);
@@ -221,7 +221,7 @@ private:
     }
 
     ReachCase reach_;
-    SiteWorld world_;
+    ReachSites world_;
     base::TimePoint began_ = world_.now();
     std::array<std::string, kRoles> names_;
     std::array<Errand, 2> errands_;

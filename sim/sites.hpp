@@ -24,6 +24,11 @@ inline base::SecretKey key_of(std::size_t node, base::Rng& rng) {
     return *base::SecretKey::from_seed(seed);
 }
 
+// Each in a network of its own.
+inline base::SocketAddr public_addr(std::size_t node) {
+    return base::SocketAddr::v4(82, static_cast<std::uint8_t>(node >> 8U), static_cast<std::uint8_t>(node), 1, 4433);
+}
+
 // As many as a host of a site usually has: of its network, of the site's router, and a global one.
 inline std::vector<base::SocketAddr> addrs_of(std::size_t mesh, std::size_t node) {
     const auto byte = [](std::size_t number, unsigned shift) { return static_cast<std::uint8_t>(number >> shift); };

@@ -9,33 +9,6 @@
 
 namespace grapevine::sim {
 
-void StackWorld::boot(std::size_t node) {
-    if (stacks_.size() <= node) stacks_.resize(node + 1);
-    Machine& m = machine(node);
-    if (const auto one = hostiles_.find(node); one != hostiles_.end()) {
-        one->second.process = std::make_unique<HostilePeer>(*one->second.campaign, m.key, m.addr, *m.ledger);
-        return;
-    }
-    stack::Config config;
-    config.mesh = mesh_config(node);
-    config.recorder = recorder(node);
-    if (configure_) configure_(node, config);
-    stacks_[node] = std::make_unique<stack::Stack>(config, m.key, *m.rng, *m.ledger);
-    stacks_[node]->set_local_addrs({m.addr}, now());
-    stacks_[node]->start({m.addr}, now());
-    if (middleboxes_.relays() > 0) choose_home(node);
-    if (m.spec.topic) {
-        const auto status = stacks_[node]->join_topic(*m.spec.topic, seed_addrs(node), now());
-        if (!status) fault("node " + std::to_string(node) + " cannot join its topic: " + status.error().message);
-    }
-    settle(node);
-}
-
-void StackWorld::destroy(std::size_t node) {
-    stacks_[node].reset();
-    if (hostiles_.contains(node)) hostiles_[node].process.reset();
-}
-
 std::size_t StackWorld::add_hostile(Campaign& campaign, const base::SocketAddr& address) {
     NodeSpec spec;
     spec.address = address;
@@ -61,41 +34,33 @@ std::uint64_t StackWorld::reflected(std::size_t node) const {
     return found == reflected_.end() ? 0 : found->second;
 }
 
-void StackWorld::say_goodbye(std::size_t node) {
-    stacks_[node]->leave(now());
-    settle(node);
-}
-
-void StackWorld::tell_address(std::size_t node) {
-    stacks_[node]->set_local_addrs({machine(node).addr}, now());
-    stacks_[node]->set_addrs({machine(node).addr}, now());
-    settle(node);
-}
-
 base::Status StackWorld::broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) {
-    auto status = stacks_[node]->broadcast(topic, content, now());
+    auto status = processes_[node]->stack.broadcast(topic, content, now());
     settle(node);
     rearm(node);
     return status;
 }
 
 std::vector<node::DirectoryRow> StackWorld::directory(std::size_t node) const {
-    return stacks_[node]->node().directory(now());
+    return processes_[node]->stack.node().directory(now());
 }
 
 std::vector<node::NamedCounter> StackWorld::named_counters(std::size_t node) const {
-    return stacks_[node]->named_counters();
+    return processes_[node]->stack.named_counters();
 }
 
 std::optional<base::TimePoint> StackWorld::deadline(std::size_t node) const {
-    return stacks_[node] ? stacks_[node]->next_deadline() : hostiles_.at(node).process->endpoint.next_deadline();
+    const HostProcess* process = processes_[node].get();
+    if (process == nullptr) return hostiles_.at(node).process->endpoint.next_deadline();
+    return base::earliest(process->stack.next_deadline(),
+                          process->state ? process->state->next_deadline() : std::nullopt);
 }
 
 void StackWorld::take_deadline(std::size_t node) {
     if (HostilePeer* peer = hostile(node))
         peer->endpoint.on_deadline(now());
     else
-        stacks_[node]->on_deadline(now());
+        processes_[node]->stack.on_deadline(now());
     settle(node);
 }
 
@@ -109,13 +74,15 @@ void StackWorld::take(std::size_t node, Packet& packet) {
     }
     quic::ReceivedDatagram datagram;
     datagram.local = body.to;
-    datagram.remote =
-        body.relay ? stacks_[node]->relayed_addr(middleboxes_.relay_url(*body.relay), id(packet.from)) : body.from;
+    const auto remote = body.relay ? relayed_source(node, packet) : body.from;
+    if (!remote) return;
+    datagram.remote = *remote;
     datagram.ecn = body.ecn;
     datagram.payload = body.payload;
-    if (stacks_[node]->take_echo(datagram, now(), [&](const quic::Transmit& batch) { send_batch(node, batch); }))
+    if (processes_[node]->stack.take_echo(datagram, now(),
+                                          [&](const quic::Transmit& batch) { send_batch(node, batch); }))
         return;
-    stacks_[node]->on_datagram(datagram, now());
+    processes_[node]->stack.on_datagram(datagram, now());
     settle(node);
 }
 
@@ -143,46 +110,6 @@ void StackWorld::weigh(std::size_t node, std::size_t events, std::size_t datagra
               " datagrams");
 }
 
-void StackWorld::settle(std::size_t node) {
-    if (HostilePeer* peer = hostile(node))
-        return peer->flush(now(), [&](const quic::Transmit& batch) { send_batch(node, batch); });
-    stack::Stack& stack = *stacks_[node];
-    const std::uint64_t sent = machine(node).counters.sent;
-    std::size_t events = 0;
-    stack.flush(now(), [&](const quic::Transmit& batch) { send_batch(node, batch); });
-    bool left = false;
-    while (auto event = stack.poll_event()) {
-        ++events;
-        if (listen_) listen_(node, *event);
-        std::visit(base::Overloaded{
-                       [&](stack::Left&) { left = true; },
-                       [](stack::PingDone&) {},
-                       [](stack::DeliveryReport&) {},
-                       [](stack::FabricReport&) {},
-                       [](stack::EventReport&) {},
-                       [](stack::TopicFlow&) {},
-                       [](stack::WatchReport&) {},
-                       [](stack::ByteStreamEvent&) {},
-                       [](stack::AppEvent&) {},
-                       [&](stack::LimitExceeded& e) {
-                           const bool of_peers =
-                               e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
-                           if (of_peers && !hostiles_.empty()) return;
-                           fault("node " + std::to_string(node) +
-                                 " broke an invariant of its ledger: " + telemetry::describe(e));
-                       },
-                       [](stack::LimitKept&) {},
-                       [&](auto& e) {  // What only a closed mesh says is for tests of stacks.
-                           if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>)
-                               report(node, std::move(e));
-                       },
-                   },
-                   *event);
-    }
-    weigh(node, events, static_cast<std::size_t>(machine(node).counters.sent - sent));
-    if (left) machine(node).ends_at = now();
-}
-
 namespace {
 
 // Calls `send(datagram)` for each one of a batch.
@@ -198,8 +125,8 @@ void for_each_datagram(const quic::Transmit& batch, Send send) {
 std::optional<std::size_t> StackWorld::listener_at(const base::SocketAddr& addr) const {
     if (const auto node = at_address(addr)) return node;
     const auto node = at_ip(addr);
-    const bool is_open =
-        node && *node < stacks_.size() && stacks_[*node] != nullptr && stacks_[*node]->side_ports().contains(addr.port);
+    const bool is_open = node && *node < processes_.size() && processes_[*node] != nullptr &&
+                         processes_[*node]->stack.side_ports().contains(addr.port);
     return is_open ? node : std::nullopt;
 }
 
@@ -210,33 +137,30 @@ void StackWorld::lose(std::size_t node, std::size_t bytes) {
 }
 
 void StackWorld::send_batch(std::size_t node, const quic::Transmit& batch) {
-    if (paths::is_relayed(batch.remote)) return send_relayed(node, batch);
+    if (paths::is_relayed(batch.remote)) {
+        const paths::RelayedPeer* to = stack(node).relayed_peer(batch.remote);
+        return for_each_datagram(batch, [&](base::ByteView bytes) {
+            if (to == nullptr) return lose(node, bytes.size());
+            send_relayed(node, processes_[node]->plan.link_of(to->relay), to->peer, {bytes.begin(), bytes.end()});
+        });
+    }
     base::SocketAddr from = machine(node).addr;
-    if (stacks_[node] && stacks_[node]->side_ports().contains(batch.local.port)) from.port = batch.local.port;
+    if (from.family != batch.remote.family) from = spec(node).second_address.value_or(from);
+    if (from.family != batch.remote.family) return;
+    if (processes_[node] && processes_[node]->stack.side_ports().contains(batch.local.port))
+        from.port = batch.local.port;
     if (third_parties_.contains(base::host_of(batch.remote))) reflected_[node] += batch.payload.size();
     const auto hop = middleboxes_.depart(node, from, batch.remote, now());
     for_each_datagram(batch, [&](base::ByteView bytes) {
-        if (!hop) return lose(node, bytes.size());
+        if (!hop || batch.hop_limit != 0) return lose(node, bytes.size());
         DatagramBody body{hop->from, batch.remote, batch.ecn, {bytes.begin(), bytes.end()}, hop->nat, std::nullopt};
         (void)transmit({node, hop->to, 0, std::move(body)}, bytes.size());
     });
 }
 
-void StackWorld::send_relayed(std::size_t node, const quic::Transmit& batch) {
-    const paths::RelayedPeer* peer = stacks_[node]->relayed_peer(batch.remote);
-    const auto relay = peer == nullptr ? std::nullopt : middleboxes_.find_relay(peer->relay);
-    const auto to = peer == nullptr ? std::nullopt : find(peer->peer);
-    for_each_datagram(batch, [&](base::ByteView bytes) {
-        if (!relay || !to || !middleboxes_.relay_works(*relay)) return lose(node, bytes.size());
-        DatagramBody body{{}, {}, batch.ecn, {bytes.begin(), bytes.end()}, std::nullopt, relay};
-        const Fate fate = network().send_relayed(node, *relay, *to, bytes.size(), now());
-        (void)transmit({node, *to, 0, std::move(body)}, bytes.size(), fate);
-    });
-}
-
 bool StackWorld::let_in(Packet& packet) {
     auto& body = std::get<DatagramBody>(packet.body);
-    if (body.relay) return middleboxes_.relay_works(*body.relay);
+    if (body.relay) return true;
     if (body.nat) {
         const auto arrival = middleboxes_.arrive(*body.nat, body.to, body.from, now());
         if (!arrival) return false;
@@ -245,38 +169,11 @@ bool StackWorld::let_in(Packet& packet) {
         packet.to = arrival->node;
         body.to = arrival->at;
     }
-    return middleboxes_.has_udp(packet.to);
+    return middleboxes_.passes(packet.from, packet.to, packet.bytes);
 }
 
-wire::EndpointAddr StackWorld::addr(std::size_t node) const {
-    wire::EndpointAddr addr = World::addr(node);
-    if (middleboxes_.relays() > 0) addr.addrs.insert(addr.addrs.begin(), middleboxes_.relay_url(home_of(node)));
-    return addr;
-}
-
-std::size_t StackWorld::home_of(std::size_t node) const {
-    const auto other = homes_.find(node);
-    return other == homes_.end() ? node % middleboxes_.relays() : other->second;
-}
-
-// The present one stays while it works, or if none does.
-void StackWorld::choose_home(std::size_t node) {
-    const std::size_t home = home_of(node);
-    for (std::size_t i = 0; i < middleboxes_.relays(); ++i) {
-        const std::size_t relay = (home + i) % middleboxes_.relays();
-        if (!middleboxes_.relay_works(relay)) continue;
-        homes_[node] = relay;
-        break;
-    }
-    stacks_[node]->set_relays({middleboxes_.relay_url(home_of(node))}, now());
-}
-
-void StackWorld::set_relay(std::size_t relay, RelayState state) {
-    note("relay " + std::to_string(relay) + (state == RelayState::working ? " works" : " is down"));
-    middleboxes_.set_relay(relay, state);
-    const base::Duration notice = state == RelayState::silent ? kRelaySilentNotice : kRelayClosedNotice;
-    for (std::size_t node = 0; node < size(); ++node)
-        if (power(node) != Power::off) schedule(now() + notice, {node, node, 0, RelayChanged{}});
+void StackWorld::later(base::Duration delay, std::size_t node, HostTask task) {
+    schedule(now() + delay, {node, node, 0, std::move(task)});
 }
 
 void StackWorld::nobody_there(const Packet& packet) {
@@ -287,14 +184,14 @@ void StackWorld::nobody_there(const Packet& packet) {
 }
 
 void StackWorld::take_own(OwnEvent& event) {
-    const bool is_relay = std::holds_alternative<RelayChanged>(event.what);
-    if (is_relay && power(event.node) == Power::paused)
-        return schedule(now() + kRelayClosedNotice, {event.node, event.node, 0, RelayChanged{}});
+    auto* task = std::get_if<HostTask>(&event.what);
+    if (task != nullptr && power(event.node) == Power::paused)
+        return later(kRelayClosedNotice, event.node, std::move(*task));
     if (power(event.node) != Power::running || hostiles_.contains(event.node)) return;
-    if (is_relay)
-        choose_home(event.node);
+    if (task != nullptr)
+        (*task)();
     else if (const auto* answer = std::get_if<NobodyThere>(&event.what))
-        stacks_[event.node]->on_unreachable(answer->addr, now());
+        processes_[event.node]->stack.on_unreachable(answer->addr, now());
     settle(event.node);
     rearm(event.node);
 }

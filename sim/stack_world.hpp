@@ -4,9 +4,9 @@
 // without GRO, so each datagram is lost or delayed by itself. If nobody listens at an address, the sender's socket
 // reports it as unreachable, as on Linux.
 //
-// There may be NATs, firewalls and relays between the machines (middleboxes.hpp). Every node uses the relays. If there
-// are two, nodes with even numbers have the first as their home. When a home relay fails, its nodes move to the other
-// after kRelayClosedNotice, or after kRelaySilentNotice if it does not close its connections.
+// A node starts from its Installation (host_process.hpp), with the code that ships. There may be NATs and firewalls
+// between the machines (middleboxes.hpp). A node must find a relay, reach it and be admitted before it can use it. It
+// notices the end of that connection after kRelayClosedNotice, or after kRelaySilentNotice if nothing tells it.
 
 #include <functional>
 #include <map>
@@ -14,6 +14,7 @@
 #include <set>
 #include <vector>
 
+#include "sim/host_process.hpp"
 #include "sim/hostile_peer.hpp"
 #include "sim/middleboxes.hpp"
 #include "sim/virtual_world.hpp"
@@ -44,18 +45,20 @@ public:
     base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
     [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
-    // With the home relay, if there is one.
+    // With the first relay that its user has named, or the one that it serves.
     [[nodiscard]] wire::EndpointAddr addr(std::size_t node) const override;
     // NATs and relays are added before nodes start.
     [[nodiscard]] Middleboxes& middleboxes() { return middleboxes_; }
     void set_relay(std::size_t relay, RelayState state);
     // For what only a whole node can do.
-    [[nodiscard]] stack::Stack& stack(std::size_t node) { return *stacks_[node]; }
+    [[nodiscard]] stack::Stack& stack(std::size_t node) { return processes_[node]->stack; }
+    [[nodiscard]] const HostProcess& process(std::size_t node) const { return *processes_[node]; }
+    [[nodiscard]] Installation& installed(std::size_t node) { return installations_[node]; }
     // To be called after calls on a stack from outside.
     void turn(std::size_t node);
     // May change the configuration of each process before that is made.
     void on_configure(std::function<void(std::size_t node, stack::Config&)> change) { configure_ = std::move(change); }
-    // Hears everything that a node reports to its application. It makes no calls on the stack.
+    // Hears everything that a node reports to its application. It may call that node's stack.
     void on_event(std::function<void(std::size_t node, const stack::Event&)> listener) {
         listen_ = std::move(listener);
     }
@@ -86,17 +89,47 @@ private:
     // After each batch of inputs: what is to be sent, then what is to be reported.
     void settle(std::size_t node);
     void send_batch(std::size_t node, const quic::Transmit& batch);
-    void send_relayed(std::size_t node, const quic::Transmit& batch);
     void lose(std::size_t node, std::size_t bytes);
     // Whose machine it is, and has that port open (stack::Stack::side_ports).
     [[nodiscard]] std::optional<std::size_t> listener_at(const base::SocketAddr& addr) const;
-    [[nodiscard]] std::size_t home_of(std::size_t node) const;
-    void choose_home(std::size_t node);
+    // Unless the process has ended by then. A turn follows.
+    void later(base::Duration delay, std::size_t node, HostTask task);
     void weigh(std::size_t node, std::size_t events, std::size_t datagrams);
 
+    // stack_world_hosts.cpp
+    [[nodiscard]] base::Result<stack::NetworkState> load_config(std::size_t node, stack::Config& config);
+    void on_stack_event(std::size_t node, stack::Event& event);
+    void run_disk(std::size_t node);
+
+    // stack_world_relays.cpp
+    [[nodiscard]] std::vector<wire::RelayUrl> named_relays(std::size_t node) const;
+    void follow_relay_plan(std::size_t node);
+    RelayConnection& relay_connection(std::size_t node, const wire::RelayUrl& url);
+    void connect_relay(std::size_t node, const wire::RelayUrl& url);
+    void on_relay_connected(std::size_t node, const wire::RelayUrl& url, std::size_t host);
+    void retry_relay(std::size_t node, const wire::RelayUrl& url);
+    [[nodiscard]] std::optional<std::size_t> admitting_relay(std::size_t node, const wire::RelayUrl& url) const;
+    [[nodiscard]] RelayState relay_state(std::size_t node, std::size_t host) const;
+    [[nodiscard]] std::size_t path_version(std::size_t node, std::size_t host) const;
+    [[nodiscard]] bool works(std::size_t node, const RelayConnection& connection) const;
+    void check_relay(std::size_t node, const wire::RelayUrl& url);
+    void tell_clients_of(std::size_t host);
+    void send_relayed(std::size_t node, const wire::RelayUrl& url, const base::EndpointId& peer, base::Bytes payload);
+    [[nodiscard]] std::optional<base::SocketAddr> relayed_source(std::size_t node, const Packet& packet);
+
+    struct RelayClient {
+        std::size_t node = 0;
+        wire::RelayUrl url;
+    };
+    // Null: no connection of this key works.
+    [[nodiscard]] const RelayClient* relay_client(std::size_t host, const base::EndpointId& key) const;
+
     Middleboxes middleboxes_;
-    std::vector<std::unique_ptr<stack::Stack>> stacks_;
-    std::map<std::size_t, std::size_t> homes_;  // Relays by node, where it is not the first choice.
+    std::map<std::size_t, Installation> installations_;
+    std::vector<std::unique_ptr<HostProcess>> processes_;
+    // By the relay's host and the client's key, and then by RelayConnection::number.
+    std::map<std::pair<std::size_t, base::EndpointId>, std::map<std::uint64_t, RelayClient>> relay_clients_;
+    std::uint64_t relay_connections_ = 0;
     struct Hostile {
         Campaign* campaign = nullptr;
         std::unique_ptr<HostilePeer> process;

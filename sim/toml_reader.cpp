@@ -5,6 +5,7 @@
 
 #include "base/encoding.hpp"
 #include "base/lines.hpp"
+#include "base/toml_text.hpp"
 #include "sim/scenario.hpp"
 
 namespace grapevine::sim {
@@ -20,10 +21,10 @@ base::Result<toml::table> parse_toml(std::string_view text, std::string_view sou
         return base::invalid(std::string(source) + ":" + std::to_string(*line) + ": a line of more than " +
                              std::to_string(kScenarioLineBytesMax) + " bytes");
     try {
-        return toml::parse(text, source);
+        return toml::parse(base::to_toml_parser(text), source);
     } catch (const toml::parse_error& error) {
         return base::invalid(std::string(source) + ":" + std::to_string(error.source().begin.line) + ": " +
-                             base::printable(error.description(), kDescriptionMax));
+                             base::printable(base::from_toml_parser(error.description()), kDescriptionMax));
     } catch (const std::logic_error& error) {
         return base::invalid(std::string(source) + ": " + base::printable(error.what(), kDescriptionMax));
     }
@@ -50,7 +51,7 @@ void TomlReader::fail(std::string_view key, std::string_view rule) {
 std::optional<std::string> TomlReader::text(std::string_view key) {
     const toml::node* node = take(key);
     if (node == nullptr) return std::nullopt;
-    if (const auto value = node->value_exact<std::string>()) return value;
+    if (const auto value = node->value_exact<std::string>()) return base::from_toml_parser(*value);
     fail_at(*node, key, "must be a string");
     return std::nullopt;
 }

@@ -66,7 +66,9 @@ World::World(const NetworkConfig& network, std::uint64_t seed) : network_(networ
 std::size_t World::add(NodeSpec spec) {
     const std::size_t node = machines_.size();
     const base::SocketAddr addr = spec.address.value_or(make_addr(node, 4433));
-    Machine machine{std::move(spec), make_key(rng_), addr, {}, {}, 0, {}, {}, {}, {}, {}, {}, 0, {}, {}};
+    const base::SecretKey key = spec.key ? *spec.key : make_key(rng_);
+    if (spec.second_address) by_addr_.emplace(*spec.second_address, node);
+    Machine machine{std::move(spec), key, addr, {}, {}, 0, {}, {}, {}, {}, {}, {}, 0, {}, {}};
     machine.clock = std::make_unique<Clock>(*this, machine.spec.clock_skew);
     by_id_.emplace(machine.key.id(), node);
     by_addr_.emplace(machine.addr, node);
@@ -87,7 +89,22 @@ void World::start(std::size_t node) {
     if (recording_ && !m.recorder)
         m.recorder = std::make_unique<telemetry::Recorder>(*recording_, base::Rng(node + 1), *m.clock);
     boot(node);
-    rearm(node);
+    if (m.power == Power::running) rearm(node);
+}
+
+base::WallTime World::wall() const {
+    return {kWallClockStart + static_cast<std::uint64_t>(skipped_.count() + now_.time_since_epoch() * pace_ /
+                                                                                std::chrono::milliseconds(1))};
+}
+
+base::WallTime World::wall(std::size_t node) const {
+    return {wall().unix_ms + static_cast<std::uint64_t>(spec(node).clock_skew / std::chrono::milliseconds(1))};
+}
+
+std::vector<base::SocketAddr> World::sockets(std::size_t node) const {
+    std::vector all{machines_[node].addr};
+    if (const auto& second = spec(node).second_address) all.push_back(*second);
+    return all;
 }
 
 void World::set_clock(std::size_t node, base::Duration skew) {
@@ -321,7 +338,7 @@ void World::check_ledger(std::size_t node) {
 void World::change_address(std::size_t node, Notice notice) {
     Machine& m = machines_[node];
     by_addr_.erase(m.addr);
-    m.addr = make_addr(node, next_port_++);
+    m.addr.port = next_port_++;
     by_addr_.emplace(m.addr, node);
     trace("address", node, node, 0);
     if (notice == Notice::no || m.power != Power::running) return;
@@ -376,8 +393,7 @@ std::optional<node::MeshConfig> World::mesh_config(std::size_t node) {
     mesh.signed_messages = &signed_messages_;
     mesh.seeds = seed_addrs(node);
     if (spec.staleness) mesh.staleness = *spec.staleness;
-    const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch() + spec.clock_skew);
-    mesh.started_unix_ms = kWallClockStart + static_cast<std::uint64_t>(wall.count());
+    mesh.started_unix_ms = wall(node).unix_ms;
     return mesh;
 }
 

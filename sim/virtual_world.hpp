@@ -51,9 +51,11 @@ struct NodeSpec {
     std::string type = "broker";
     std::vector<std::size_t> seeds;  // Of the mesh, and of the application's topic.
     std::optional<base::TopicId> topic;
-    base::Duration clock_skew{};                // Its wall clock is this far ahead.
-    std::optional<base::Duration> staleness;    // Of the mesh; absent: the default.
-    std::optional<base::SocketAddr> address{};  // Absent: one in 10.0.0.0/8, by its number.
+    base::Duration clock_skew{};                       // Its wall clock is this far ahead.
+    std::optional<base::Duration> staleness;           // Of the mesh; absent: the default.
+    std::optional<base::SocketAddr> address{};         // Absent: one in 10.0.0.0/8, by its number.
+    std::optional<base::SocketAddr> second_address{};  // Of the other IP version.
+    std::optional<base::SecretKey> key{};              // Absent: a new one.
 };
 
 enum class Power : std::uint8_t { off, running, paused };
@@ -109,6 +111,8 @@ public:
     [[nodiscard]] Power power(std::size_t node) const { return machines_[node].power; }
     [[nodiscard]] const NodeSpec& spec(std::size_t node) const { return machines_[node].spec; }
     [[nodiscard]] const base::EndpointId& id(std::size_t node) const { return machines_[node].key.id(); }
+    [[nodiscard]] const base::SecretKey& key(std::size_t node) const { return machines_[node].key; }
+    [[nodiscard]] std::vector<base::SocketAddr> sockets(std::size_t node) const;
     // What a ticket of the node says.
     [[nodiscard]] virtual wire::EndpointAddr addr(std::size_t node) const;
     [[nodiscard]] std::optional<std::size_t> find(const base::EndpointId& id) const;
@@ -125,6 +129,12 @@ public:
     // The node's wall clock is set to be this far ahead of the true time; it learns nothing of that.
     void set_clock(std::size_t node, base::Duration skew);
 
+    // The true time, and what a node's clock says.
+    [[nodiscard]] base::WallTime wall() const;
+    [[nodiscard]] base::WallTime wall(std::size_t node) const;
+    // Months pass in a run by these: the true time jumps forward, or runs so many times as fast as virtual time.
+    void skip(std::chrono::milliseconds time) { skipped_ += time; }
+    void set_pace(int pace) { pace_ = pace; }
     // Every process started from now on records spans, on its own wall clock; null config: none does.
     void record(std::optional<telemetry::RecorderConfig> config) { recording_ = config; }
     // Of a machine, over all its incarnations; null if it does not record.
@@ -230,6 +240,8 @@ private:
     directory::SignedMessagePool signed_messages_;
     base::VerificationMemo verified_;  // All nodes live in this process.
     base::TimePoint now_{};
+    std::chrono::milliseconds skipped_{};
+    int pace_ = 1;
     std::optional<telemetry::RecorderConfig> recording_;
     EventQueue<Payload> queue_;
     std::vector<Machine> machines_;

@@ -4,6 +4,7 @@
 #include <array>
 #include <numeric>
 
+#include "base/hashes.hpp"
 #include "sim/workload_impl.hpp"
 #include "wire/admission.hpp"
 
@@ -14,7 +15,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kFirstOperation = 1500ms;
-constexpr std::uint64_t kTicketLifeS = 30 * 86'400;
+constexpr std::uint64_t kTicketLifeS = 365 * 86'400;  // Of those signed by hand.
+constexpr std::size_t kEarlyReaders = 4;              // Most subscribers run long before anything happens.
+constexpr std::size_t kMobileNodes = 14;              // So that most are not neighbours.
 
 // Each seed has a network of its own kind, from a good one to a bad one.
 NetworkConfig network_of(std::uint64_t seed) {
@@ -36,23 +39,48 @@ struct Seat {
 
 // Meshes of a gateway and a few more; the second one is closed. Most are small, so that runs are fast. Where they are
 // large, more depends on the order of tables: half of those run twice (workload_search.hpp).
-std::vector<Seat> seats_of(std::uint64_t seed) {
+std::vector<Seat> seats_of(const WorkloadOptions& options) {
+    const std::uint64_t seed = options.seed;
+    const bool is_mobile = features_of(options).contains(Feature::mobile);
     base::Rng rng(seed ^ 0x726f6c6573ULL);
     const std::size_t meshes = rng.chance(0.3) ? 3 : 2;
     const bool is_large = seed % kLargeEvery == 0;
     std::vector<Seat> seats;
     for (std::size_t mesh = 1; mesh <= meshes; ++mesh) {
-        const std::size_t count = is_large ? 6 + rng.index(5) : 2 + rng.index(3);
+        std::size_t count = is_large ? 6 + rng.index(5) : 2 + rng.index(3);
+        if (is_mobile && mesh == 2) count = kMobileNodes;
         for (std::size_t place = 0; place < count; ++place)
             seats.push_back({mesh, place, place == 0 || (place == 2 && rng.chance(0.5))});
     }
     return seats;
 }
 
+// The choices of a step that Workload::perform() gives to `node`.
+std::uint64_t choices_for(std::size_t node, std::size_t nodes, base::Rng& rng) {
+    for (;;)
+        if (const std::uint64_t choices = rng.next() >> 1U; base::Rng(choices).index(nodes) == node) return choices;
+}
+
+// Each operation has its own draw, so that a new one changes few seeds.
+bool is_enabled(const Operation& operation, std::uint64_t seed) {
+    base::Rng rng(mix(seed, base::siphash({}, base::as_bytes(operation.name))));
+    return operation.name == "look" || rng.chance(operation.purpose == Purpose::wear ? 0.25 : 0.65);
+}
+
 }  // namespace
 
-std::vector<std::size_t> spare_nodes(std::uint64_t seed) {
-    const std::vector<Seat> seats = seats_of(seed);
+Features features_of(const WorkloadOptions& options) {
+    if (options.features) return *options.features;
+    base::Rng rng(options.seed ^ 0x737761726dULL);
+    Features features;
+    for (const Feature feature : {Feature::tokens, Feature::hubs, Feature::keepers})
+        if (rng.chance(0.6)) features.insert(feature);
+    if (features.contains(Feature::hubs) && rng.chance(0.15)) features.insert(Feature::mobile);
+    return features;
+}
+
+std::vector<std::size_t> spare_nodes(const WorkloadOptions& options) {
+    const std::vector<Seat> seats = seats_of(options);
     std::vector<std::size_t> nodes;
     for (std::size_t node = 0; node < seats.size(); ++node)
         if (seats[node].place > 0) nodes.push_back(node);
@@ -75,6 +103,7 @@ std::uint64_t word_of(const base::EndpointId& id) {
 Workload::Workload(const WorkloadOptions& options, const WorkloadHooks& hooks)
     : options_(options),
       hooks_(hooks),
+      features_(features_of(options)),
       rng_(options.seed),
       world_(network_of(options.seed), options.seed),
       authority_(*base::SecretKey::from_seed(base::Bytes(32, 200))),
@@ -82,25 +111,36 @@ Workload::Workload(const WorkloadOptions& options, const WorkloadHooks& hooks)
               {[this](std::size_t node) { start(node); }, [this](std::size_t node) { crash(node, Host::answers); },
                [this](std::size_t node) { pause(node); }, [this](std::size_t node) { resume(node); }}) {
     if (hooks_.trace) world_.on_trace(hooks_.trace);
-    world_.on_configure([this](std::size_t node, stack::Config& config) { configure(node, config); });
-    world_.on_event([this](std::size_t node, const stack::Event& event) { hear(node, event); });
+    world_.on_configure([](std::size_t, stack::Config& config) { config.quic.alpns = {std::string(kWorkloadAlpn)}; });
+    world_.on_event([this](std::size_t node, const stack::Event& event) {
+        if (node < size()) hear(node, event);
+    });
 }
 
 void Workload::cast() {
-    for (const Seat& seat : seats_of(options_.seed)) {
+    for (const Seat& seat : seats_of(options_)) {
         Member member;
         member.mesh = "mesh" + std::to_string(seat.mesh);
         member.type = seat.is_gateway ? "gateway" : "broker";
         member.is_fixed = seat.place == 0;
         member.serial = new_serial();
-        NodeSpec spec;
-        spec.mesh = member.mesh;
-        spec.type = member.type;
-        const std::size_t first = size() - seat.place;
-        spec.seeds = {seat.place == 0 ? first + 1 : first};
+        member.has_token_mesh = has(Feature::tokens) && seat.mesh > 1;
+        member.is_issuer = member.has_token_mesh && member.is_fixed;
+        member.is_keeper = has(Feature::keepers) && (seat.place == 0 || (seat.place == 1 && rng_.chance(0.3)));
+        if (member.has_token_mesh && seat.place > 1 && rng_.chance(0.2)) member.standing = Standing::uninvited;
         members_.push_back(std::move(member));
-        world_.add(std::move(spec));
     }
+    place_middleboxes();
+    for (std::size_t node = 0; node < size(); ++node) {
+        const Member& own = members_[node];
+        NodeSpec spec{own.mesh, own.type, {}, {}, {}, {}, address_of(node)};
+        if (!own.has_token_mesh) spec.seeds = {own.is_fixed ? node + 1 : first_of(own.mesh)};
+        world_.installed(world_.add(std::move(spec))).serves_relay = own.is_fixed && has(Feature::hubs);
+    }
+}
+
+std::size_t Workload::first_of(const std::string& mesh) const {
+    return static_cast<std::size_t>(std::ranges::find(members_, mesh, &Member::mesh) - members_.begin());
 }
 
 std::vector<std::string> Workload::meshes() const {
@@ -118,7 +158,9 @@ base::Bytes Workload::ticket_of(const base::EndpointId& id, std::uint64_t serial
     ticket.expires_unix_s = kWallClockStart / 1000 + kTicketLifeS;
     ticket.serial = serial;
     ticket.version = wire::kTopicGrantsVersion;
-    ticket.topics = {{wire::TopicRight::publish, "test/**"}, {wire::TopicRight::subscribe, "test/**"}};
+    ticket.topics = {{wire::TopicRight::publish, "test/**"},
+                     {wire::TopicRight::subscribe, "test/**"},
+                     {wire::TopicRight::keep, "test/**"}};
     return wire::sign_ticket(authority_, std::move(ticket)).envelope;
 }
 
@@ -126,22 +168,6 @@ base::Bytes Workload::revocations(std::uint64_t serial) {
     revoked_.push_back({serial, kWallClockStart / 1000 + kTicketLifeS});
     std::sort(revoked_.begin(), revoked_.end());
     return wire::sign_revocations(authority_, {wire::kAdmissionVersion, "mesh2", revoked_.size(), revoked_}).envelope;
-}
-
-void Workload::configure(std::size_t node, stack::Config& config) {
-    const Member& own = members_[node];
-    config.quic.alpns = {std::string(kWorkloadAlpn)};
-    node::MeshConfig& mesh = *config.mesh;
-    mesh.known = own.disk;
-    if (own.type == node::kGatewayType)
-        for (std::size_t other = 0; other < size(); ++other)
-            if (members_[other].is_fixed && other != node) mesh.fabric_seeds.push_back(world_.addr(other));
-    if (own.mesh == "mesh2") {
-        mesh.admission.authority = authority_.id();
-        mesh.admission.ticket = ticket_of(world_.id(node), own.serial, wire::AdmissionUse::member);
-    } else if (node % 2 == 0) {
-        mesh.admission.visits["mesh2"] = ticket_of(world_.id(node), 1'000'000 + node, wire::AdmissionUse::visitor);
-    }
 }
 
 // Some seeds do much at a time, others leave nodes time to notice what happened.
@@ -156,12 +182,16 @@ std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options) {
         return steps;
     }
     base::Rng rng(options.seed ^ 0x706c616eULL);
-    const base::Duration pace = std::array{15ms, 50ms, 150ms}[rng.index(3)];
-    const auto table = operations();
+    const base::Duration pace = std::array{15ms, 50ms, 150ms, 700ms}[rng.index(4)];
+    std::vector<Operation> table;
+    std::ranges::copy_if(operations(), std::back_inserter(table),
+                         [&](const Operation& one) { return is_enabled(one, options.seed); });
     const unsigned all = std::accumulate(table.begin(), table.end(), 0U,
                                          [](unsigned sum, const Operation& one) { return sum + one.weight; });
     std::vector<WorkloadStep> steps;
     base::Duration at = kFirstOperation;
+    const std::size_t nodes = seats_of(options).size();
+    std::optional<std::size_t> worn;  // A fault of one host shows only if that host is used, so it gets many steps.
     for (std::size_t number = 1; number <= options.operations; ++number) {
         at += rng.between(1ms, rng.chance(0.1) ? 10 * pace : pace);
         std::uint64_t ticket = rng.below(all);
@@ -170,7 +200,12 @@ std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options) {
             ticket -= one.weight;
             return is_it;
         });
-        steps.push_back({number, at, std::string(chosen->name), rng.next() >> 1U});
+        const std::size_t node = worn && chosen->purpose == Purpose::use && rng.chance(0.4) ? *worn : rng.index(nodes);
+        if (chosen->purpose == Purpose::wear) worn = node;
+        steps.push_back({number, at, std::string(chosen->name), choices_for(node, nodes, rng)});
+        if (number > kEarlyReaders || !is_enabled(*find_operation("subscribe"), options.seed)) continue;
+        steps.back().operation = "subscribe";
+        steps.back().at = kFirstOperation / 3;
     }
     std::erase_if(steps, is_left_out);
     return steps;
@@ -227,7 +262,7 @@ void Workload::perform(const WorkloadStep& step) {
     if (is_active(node)) what = operation->perform(*this, node, rng);
     if (what.empty()) return;
     ++report_.operations;
-    report_.faults += operation->purpose == Purpose::harm ? 1 : 0;
+    report_.faults += operation->purpose != Purpose::use ? 1 : 0;
     std::string line =
         std::to_string(step.number) + " at " +
         std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(now().time_since_epoch()).count()) +
@@ -239,9 +274,9 @@ void Workload::perform(const WorkloadStep& step) {
 
 WorkloadReport Workload::run() {
     cast();
-    place_middleboxes();
     for (std::size_t node = 0; node < size(); ++node)
-        start(node);
+        install(node);
+    watch_health();
     for (const WorkloadStep& step : plan_workload(options_)) {
         run_to(base::TimePoint{} + step.at);
         perform(step);

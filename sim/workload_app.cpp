@@ -5,6 +5,7 @@
 #include "base/overloaded.hpp"
 #include "services/delivery/byte_streams.hpp"
 #include "sim/workload_impl.hpp"
+#include "stack/caller.hpp"
 #include "stack/services.hpp"
 
 namespace grapevine::sim {
@@ -31,8 +32,11 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                    [&](const stack::Left&) { judge_.on_left(self, now()); },
                    [&](const node::DirectoryChanged& e) {
                        const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
-                       if (is_siege_watched_ && is_lost && !world_.is_hostile(e.id))
+                       if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))
                            judge_.find(to_text(self) + " takes " + e.name + " for dead, which only was attacked");
+                   },
+                   [&](const stack::TicketReplaced&) {  // `join` has succeeded, and its token is not kept.
+                       if (!owner_.saved_ticket(node).empty()) world_.installed(node).application.clear();
                    },
                    [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
                    [&](const stack::FabricReport& e) {
@@ -48,9 +52,7 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                    },
                    [&](const stack::DeliveryReport& e) { hear(node, e); },
                    [&](const stack::ByteStreamEvent& e) { hear(node, e); },
-                   [&](const stack::EventReport& e) {
-                       if (std::holds_alternative<services::topics::Readable>(e)) take_events(node);
-                   },
+                   [&](const stack::EventReport& e) { hear(node, e); },
                    [&](const node::TopicReceived& e) { hear(node, e); },
                    [&](const stack::AppEvent& e) { hear(node, e); },
                    [](const auto&) {},
@@ -76,6 +78,18 @@ void Workload::hear(std::size_t node, const stack::DeliveryReport& report) {
     later({}, node, [this, node, stream] { say(node, stream); });
 }
 
+// The node decides by what it knows of the caller, and the judge by who the caller is.
+bool Workload::is_allowed(std::size_t node, const delivery::Handle& handle) {
+    if (!handle.name.ends_with(kWorkloadService)) return true;
+    const auto rule = members_[node].allowed.value_or(std::vector<std::string>());
+    const bool is_let_in = stack::caller_of(stack(node), handle.from).is_among(rule);
+    const auto caller = world_.find(handle.from);
+    if (is_let_in && caller < size() &&
+        !stack::Caller{handle.from, members_[*caller].mesh, members_[*caller].type}.is_among(rule))
+        judge_.find(to_text(life(node)) + " lets a caller use its service whom no rule names");
+    return is_let_in;
+}
+
 // Most handlers are prompt, some are slow, some fail, some refuse and some never answer.
 void Workload::handle(std::size_t node, const delivery::Handle& handle) {
     if (!world_.is_hostile(handle.from)) judge_.handled(life(node), handle);
@@ -84,7 +98,8 @@ void Workload::handle(std::size_t node, const delivery::Handle& handle) {
     const std::uint64_t roll = is_calm_ ? 99 : rng.below(100);
     if (roll < 4) return;
     const base::Duration delay = roll < 20 ? rng.between(1ms, 4s) : base::Duration{};
-    const bool is_unwanted = handle.kind == delivery::MessageKind::stream && world_.is_hostile(handle.from);
+    const bool is_unwanted =
+        (handle.kind == delivery::MessageKind::stream && world_.is_hostile(handle.from)) || !is_allowed(node, handle);
     const Disposition verdict = is_unwanted ? Disposition::refused
                                 : roll < 25 ? Disposition::failed
                                 : roll < 30 ? Disposition::refused
@@ -162,43 +177,7 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
                event);
 }
 
-// --- Events and gossip topics.
-
-base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t size) {
-    const std::uint64_t content = new_content();
-    auto position = stack(node).services()->topics.publish("test/any", {}, pattern_bytes(content, size), {}, now());
-    if (position && !published_.try_emplace({world_.id(node), *position}, content, size).second)
-        judge_.find(to_text(life(node)) + ": a position names two events");
-    return position;
-}
-
-void Workload::subscribe(std::size_t node) {
-    services::Topics& topics = stack(node).services()->topics;
-    if (const auto before = std::exchange(app(node).subscription, {})) topics.unsubscribe(*before, now());
-    app(node).heard.clear();
-    if (const auto id = topics.subscribe({"test/**", {}, {}}, wire::ReaderRole::subscriber, now()))
-        app(node).subscription = *id;
-}
-
-// A simulated node's log is in memory and never fills, so nobody but a liar can cause a gap.
-void Workload::take_events(std::size_t node) {
-    while (const auto item =
-               app(node).subscription ? stack(node).services()->topics.next(*app(node).subscription) : std::nullopt) {
-        if (std::holds_alternative<services::topics::Gap>(*item) && campaigns_.empty())
-            judge_.find(to_text(life(node)) + " is told of a gap");
-        const auto* event = std::get_if<services::topics::Event>(&*item);
-        if (event == nullptr) continue;
-        const std::string who = to_text(life(node)) + ": event " + std::to_string(event->position.offset);
-        const auto known = published_.find({event->log->publisher, event->position});
-        if (known == published_.end()) return judge_.find(who + " was published by nobody");
-        const wire::Position last = std::exchange(app(node).heard[event->log->publisher], event->position);
-        const std::uint64_t expected = last.epoch == event->position.epoch ? last.offset + 1 : 0;
-        if (event->position <= last || event->position.offset != expected) judge_.find(who + " is not the next one");
-        const auto& [content, size] = known->second;
-        if (event->content.payload.size() != size || !is_pattern(content, event->content.payload))
-            judge_.find(who + " is not what was published");
-    }
-}
+// --- Gossip topics.
 
 void Workload::hear(std::size_t node, const node::TopicReceived& received) {
     const auto joined = app(node).topics.find(received.topic);

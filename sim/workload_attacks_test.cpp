@@ -31,7 +31,8 @@ INSTANTIATE_TEST_SUITE_P(Each, WorkloadAttack, testing::Range(std::size_t{0}, at
 TEST_P(WorkloadAttack, LeavesWhatTheHonestArePromised) {
     WorkloadOptions options;
     options.seed = kSeedOfSmallFabric;
-    const std::size_t nodes = spare_nodes(options.seed).back() + 1;
+    options.features.emplace();
+    const std::size_t nodes = spare_nodes(options).back() + 1;
     options.steps = {{1, std::chrono::seconds(2), "attack", choices_for(GetParam(), nodes)},
                      {2, std::chrono::seconds(12), "look", 0}};
     const WorkloadReport report = run_workload(options);

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "sim/workload_impl.hpp"
+#include "stack/caller.hpp"
+#include "stack/duplicate_key_silence.hpp"
 #include "stack/services.hpp"
 
 namespace grapevine::sim {
@@ -13,7 +15,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kServiceMax = 15s;  // For a request in a healed mesh.
-constexpr base::Duration kEventMax = kServiceMax + services::topics::kAnswerPatience;  // For a false keeper.
 // Where a gateway was is answered from caches for 30 s (fabric/query.hpp), and then it is dialled.
 constexpr base::Duration kWatchMax = 45s;
 // A false gateway that was heard first keeps the name of a mesh until its summary is stale; then comes a refresh.
@@ -43,9 +44,12 @@ std::string Workload::wrong_in_directory(std::size_t node) {
         known.insert(*other);
     }
     for (std::size_t other = 0; other < size(); ++other) {
-        const bool is_member = is_running(other) && members_[other].mesh == members_[node].mesh;
-        if (is_member != known.contains(other))
-            return "node " + std::to_string(node) + (is_member ? " does not know node " : " still knows node ") +
+        const bool belongs = is_member(other) && members_[other].mesh == members_[node].mesh;
+        if (known.contains(other) && members_[other].standing == Standing::removed)
+            return "node " + std::to_string(node) + " takes node " + std::to_string(other) +
+                   " for a member, which was removed";
+        if (belongs != known.contains(other))
+            return "node " + std::to_string(node) + (belongs ? " does not know node " : " still knows node ") +
                    std::to_string(other);
     }
     return "";
@@ -55,11 +59,11 @@ std::string Workload::wrong_in_directory(std::size_t node) {
 std::string Workload::wrong_in_overlay() {
     std::map<std::size_t, std::set<std::size_t>> links;
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_running(node)) continue;
+        if (!is_member(node)) continue;
         for (const auto& row : stack(node).neighbors(now())) {
             if (world_.is_hostile(row.id)) continue;
             const auto other = world_.find(row.id);
-            if (!other || !is_running(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
+            if (!other || !is_member(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
             links[node].insert(*other);
             links[*other].insert(node);
         }
@@ -67,7 +71,7 @@ std::string Workload::wrong_in_overlay() {
     for (const std::string& mesh : meshes()) {
         std::set<std::size_t> members, seen;
         for (std::size_t node = 0; node < size(); ++node)
-            if (is_running(node) && members_[node].mesh == mesh) members.insert(node);
+            if (is_member(node) && members_[node].mesh == mesh) members.insert(node);
         if (members.empty()) continue;
         std::vector<std::size_t> open{*members.begin()};
         while (!open.empty()) {
@@ -82,48 +86,67 @@ std::string Workload::wrong_in_overlay() {
 }
 
 bool Workload::is_healed(std::string* why) {
-    std::string wrong = wrong_in_overlay();
+    std::string wrong;
     for (std::size_t node = 0; node < size() && wrong.empty(); ++node)
-        if (is_running(node)) wrong = wrong_in_directory(node);
+        if (is_member(node)) wrong = wrong_in_directory(node);
+    if (wrong.empty()) wrong = wrong_in_overlay();
     if (why != nullptr) *why = wrong;
     return wrong.empty();
 }
 
-void Workload::calm() {
+void Workload::end_faults() {
+    run_to(calm_at_);
     doing_ = 0;
     is_calm_ = true;
     world_.network().heal();
     world_.network().set_loss(0);
     for (std::size_t node = 0; node < size(); ++node)
         world_.network().slow(node, {}, 0);
+    end_wear();
     faults_.revert_all();
     repair_middleboxes();
     end_short_attacks();
-    // Who was to come back does so; where all begin to look, somebody must be.
     run_to(now() + 6s);
-    for (std::size_t node = 0; node < size(); ++node)
-        if (members_[node].is_fixed && world_.power(node) == Power::off) start(node);
+    for (std::size_t node = 0; node < size(); ++node) {
+        start(node);
+        const std::string& error = world_.installed(node).start_error;
+        if (!error.empty() && members_[node].standing == Standing::member)
+            judge_.find(to_text(life(node)) + " does not start: " + error);
+    }
+    if (judge_.findings().empty()) finish_joins();
     // Who has moved learns of it.
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_running(node)) continue;
+        if (!is_member(node)) continue;
         std::vector<base::SocketAddr> addrs;
         for (const auto& addr : world_.addr(node).addrs)
             if (const auto* direct = std::get_if<base::SocketAddr>(&addr)) addrs.push_back(*direct);
         stack(node).set_addrs(addrs, now());
         world_.turn(node);
     }
+}
+
+void Workload::calm() {
+    end_faults();
+    if (!judge_.findings().empty()) return;
     const base::TimePoint began = now();
+    // A node that has met its clone keeps out of the mesh for a while.
+    const bool was_cloned = std::ranges::any_of(members_, &Member::was_cloned);
+    const base::Duration limit = kHealMax + (was_cloned ? 3 * stack::DuplicateKeySilence::kSilenceFirst : 0s);
     std::string wrong;
-    if (!run_until([&] { return is_healed(&wrong); }, kHealMax))
-        judge_.find("after " + std::to_string(kHealMax / 1s) + " s of calm, " + wrong);
+    if (!run_until([&] { return is_healed(&wrong); }, limit)) {
+        std::string said;
+        for (std::size_t node = 0; node < size(); ++node)
+            if (is_member(node)) said += health_of(node);
+        judge_.find("after " + std::to_string(limit / 1s) + " s of calm, " + wrong);
+        judge_.find(said.empty() ? "all members say that they are healthy" : "health says:" + said);
+    }
     report_.healed = now() - began;
     judge_.on_well(now());
-    if (judge_.findings().empty()) check_siege();
-    if (judge_.findings().empty()) check_service();
-    if (judge_.findings().empty()) check_events();
-    if (judge_.findings().empty()) check_watch();
-    if (judge_.findings().empty()) check_lost_acknowledgements();
-    if (judge_.findings().empty()) end_all();
+    for (const auto check :
+         {&Workload::check_siege, &Workload::check_rest, &Workload::check_health, &Workload::check_service,
+          &Workload::check_removed, &Workload::check_events, &Workload::check_watch,
+          &Workload::check_lost_acknowledgements, &Workload::end_all, &Workload::check_keepers})
+        if (judge_.findings().empty()) (this->*check)();
 }
 
 // The number of the request; 0: it was not taken, which is found.
@@ -162,7 +185,7 @@ void Workload::wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& as
 void Workload::check_lost_acknowledgements() {
     std::vector<std::pair<std::size_t, std::size_t>> pairs;
     for (std::size_t node = 0; node + 1 < size(); ++node)
-        if (is_running(node) && is_running(node + 1) && members_[node].mesh == members_[node + 1].mesh &&
+        if (is_member(node) && is_member(node + 1) && members_[node].mesh == members_[node + 1].mesh &&
             (pairs.empty() || members_[pairs.back().first].mesh != members_[node].mesh))
             pairs.emplace_back(node, node + 1);
     std::vector<std::pair<NodeRun, std::uint64_t>> asked;
@@ -179,55 +202,47 @@ void Workload::check_lost_acknowledgements() {
     wait_for(asked, kLostMax);
 }
 
-// Any of its own type: that may be itself.
+// Across meshes, nodes behind NATs need a relay that admits both.
+bool Workload::must_reach(std::size_t node, std::size_t other) const {
+    const Member &from = members_[node], &to = members_[other];
+    if (!is_member(node) || !is_member(other)) return false;
+    if (from.mesh == to.mesh) return true;
+    const bool is_admitted = to.mesh == "mesh1" || (peered_.contains(from.mesh) && peered_.contains(to.mesh));
+    return is_admitted && has(Feature::hubs) && campaigns_.empty();
+}
+
 void Workload::check_service() {
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_running(node)) continue;
+        if (!is_member(node)) continue;
         (void)stack(node).services()->delivery.serve("", delivery::Service{}, now());
         for (const std::string& name : members_[node].app.services)
             if (!name.empty()) stack(node).services()->delivery.stop_serving(name, now());
         world_.turn(node);
     }
     std::vector<std::pair<NodeRun, std::uint64_t>> asked;
-    for (int round = 0; round < 2; ++round)
-        for (std::size_t node = 0; node < size(); ++node)
-            if (is_running(node))
-                asked.emplace_back(life(node),
-                                   request(node, members_[node].mesh + "." + members_[node].type, kServiceMax));
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (is_member(node))
+            asked.emplace_back(life(node), request(node, members_[node].mesh + "." + members_[node].type, kServiceMax));
+        for (std::size_t other = 0; other < size(); ++other) {
+            if (!must_reach(node, other)) continue;
+            const auto& allowed = members_[other].allowed;
+            const bool may_call =
+                allowed && stack::Caller{world_.id(node), members_[node].mesh, members_[node].type}.is_among(*allowed);
+            asked.emplace_back(
+                life(node),
+                request(node, stack(other).node().own_name() + (may_call ? kWorkloadService : ""), kServiceMax));
+        }
+    }
     if (!judge_.findings().empty()) return;
     wait_for(asked, kServiceMax);
     for (const auto& [who, sequence] : asked)
         judge_.expect_acknowledged(who, sequence);
 }
 
-void Workload::check_events() {
-    std::vector<std::pair<std::size_t, wire::Position>> said;
-    for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_running(node)) continue;
-        if (!app(node).subscription) subscribe(node);
-        if (members_[node].is_fixed) {
-            const auto position = publish(node, 2000);
-            if (!position) return judge_.find(to_text(life(node)) + ": nothing is published in the calm");
-            said.emplace_back(node, *position);
-        }
-        world_.turn(node);
-    }
-    const auto missing = [&]() -> std::string {
-        for (const auto& [author, position] : said)
-            for (std::size_t node = 0; node < size(); ++node)
-                if (is_running(node) && members_[node].mesh == members_[author].mesh &&
-                    app(node).heard[world_.id(author)] != position)
-                    return "node " + std::to_string(node) + " did not hear what node " + std::to_string(author) +
-                           " published";
-        return "";
-    };
-    if (!run_until([&] { return missing().empty(); }, kEventMax)) judge_.find("in the calm, " + missing());
-}
-
 // Whoever watches the open mesh from the closed one sees it as it is.
 void Workload::check_watch() {
     std::size_t watcher = size() - 1;
-    while (!is_running(watcher))
+    while (!is_member(watcher))
         --watcher;
     if (const auto status = stack(watcher).services()->watch.watch("mesh1", now()); !status)
         return judge_.find(to_text(life(watcher)) + " may not watch mesh1: " + status.error().message);
@@ -237,7 +252,7 @@ void Workload::check_watch() {
         for (const auto& row : stack(watcher).services()->watch.watched("mesh1", now()))
             if (!world_.is_hostile(row.id)) seen.insert(world_.find(row.id).value_or(size()));
         for (std::size_t node = 0; node < size(); ++node)
-            if (is_running(node) && members_[node].mesh == "mesh1") members.insert(node);
+            if (is_member(node) && members_[node].mesh == "mesh1") members.insert(node);
         return seen == members;
     };
     const bool has_heard_lies =
@@ -259,7 +274,7 @@ void Workload::end_all() {
         },
         kPromisesMax);
     for (std::size_t node = 0; node < size(); ++node)
-        if (is_running(node) && node % 2 == 0) leave(node);
+        if (is_running(node) && node % 2 == 0 && !members_[node].is_keeper) leave(node);
     run_to(now() + 2100ms);
     judge_.check_overdue(now());
 }

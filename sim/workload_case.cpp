@@ -1,5 +1,6 @@
 #include "sim/workload_case.hpp"
 
+#include <algorithm>
 #include "base/encoding.hpp"
 #include "sim/command.hpp"
 #include "sim/toml_reader.hpp"
@@ -31,13 +32,17 @@ WorkloadCase make_case(const WorkloadOptions& options, std::string finding) {
     made.options.steps = plan_workload(options);
     made.options.operations = made.options.steps->size();
     made.options.only.clear();
+    made.options.features = features_of(options);
     return made;
 }
 
 std::string to_text(const WorkloadCase& what) {
     GRAPEVINE_ASSERT(what.options.steps.has_value(), "a case without its operations");
-    std::string text =
-        "finding = " + sim::quoted(what.finding) + "\nseed = " + std::to_string(what.options.seed) + "\n";
+    std::string text = "finding = " + quote(what.finding) + "\nseed = " + std::to_string(what.options.seed) + "\n";
+    std::string features;
+    for (const Feature feature : features_of(what.options))
+        features += (features.empty() ? "" : ", ") + quote(kFeatureNames[static_cast<std::size_t>(feature)]);
+    if (!features.empty()) text += "features = [" + features + "]\n";
     std::string absent;
     for (const std::size_t node : what.options.absent)
         absent += (absent.empty() ? "" : ", ") + std::to_string(node);
@@ -57,6 +62,12 @@ base::Result<WorkloadCase> parse_case(std::string_view text, std::string_view so
     read.finding = reader.text("finding").value_or("");
     read.options.seed = reader.integer("seed", 0, kChoicesMax).value_or(0);
     read.options.absent = reader.integers("absent", kAbsentMax);
+    Features& features = read.options.features.emplace();
+    for (const std::string& name : reader.texts("features")) {
+        const auto found = std::ranges::find(kFeatureNames, name);
+        if (found == kFeatureNames.end()) reader.fail("features", "names one that no deployment has");
+        features.insert(static_cast<Feature>(found - kFeatureNames.begin()));
+    }
     std::vector<WorkloadStep>& all = read.options.steps.emplace();
     if (const auto* steps = reader.tables("step")) {
         if (steps->size() > kWorkloadOperationsMax) reader.fail("step", "has too many entries");

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/expected_failures.hpp"
 #include "sim/workload_search.hpp"
 
 namespace grapevine::sim {
@@ -42,6 +43,23 @@ TEST_P(KeptCase, IsMended) {
     const WorkloadReport report = run_workload_twice(kept->options);
     EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine sim workload --case " << file;
     EXPECT_EQ(report.operations, kept->options.steps->size()) << "a step does nothing any more: record the case again";
+}
+
+class WorkloadSeed : public testing::TestWithParam<std::uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(First, WorkloadSeed, testing::Range<std::uint64_t>(1, 49));
+
+TEST_P(WorkloadSeed, FindsNothingUnexpected) {
+    const WorkloadReport report = run_workload_apart({GetParam()});
+    if (expected_failure(report) == nullptr)
+        EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine sim workload --seed " << GetParam();
+}
+
+TEST(WorkloadCase, EachExpectedFailureStillFails) {
+    for (const ExpectedFailure& expected : expected_failures()) {
+        const auto kept = load_case(case_folder() + "expected/" + std::string(expected.name) + ".toml");
+        ASSERT_TRUE(kept) << kept.error().message;
+        EXPECT_EQ(expected_failure(run_workload(kept->options)), &expected) << expected.name;
+    }
 }
 
 TEST(WorkloadCase, IsTheRunOfItsSeed) {

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <charconv>
 #include <fstream>
+#include <map>
 #include <ostream>
 #include <sstream>
 
 #include "base/encoding.hpp"
+#include "sim/expected_failures.hpp"
 #include "sim/workload_search.hpp"
 
 namespace grapevine::sim {
@@ -20,10 +22,11 @@ struct Tally {
     base::Duration simulated{}, healed{};
     Effort hardest;
 
+    std::map<std::string_view, std::vector<std::uint64_t>> expected;  // Seeds, by the name of the failure.
+
     void add(const WorkloadReport& report) {
         ++seeds;
         operations += report.operations;
-        failed += report.findings.empty() ? 0 : 1;
         simulated += report.simulated;
         healed = std::max(healed, report.healed);
         hardest.turns = std::max(hardest.turns, report.hardest.turns);
@@ -50,7 +53,7 @@ void print_failure(const WorkloadOptions& options, const WorkloadReport& report,
     const WorkloadOptions shorter = shrink_workload(options, report.findings.front());
     const WorkloadReport again = run_workload_apart(shorter);
     if (output == Output::json) {
-        out << "{\"seed\": " << options.seed << ", \"finding\": " << sim::quoted(report.findings.front())
+        out << "{\"seed\": " << options.seed << ", \"finding\": " << quote(report.findings.front())
             << ", \"operations\": " << again.done.size() << ", \"replay\": \"" << replay(shorter) << "\"}\n"
             << std::flush;
         return;
@@ -65,18 +68,27 @@ void print_failure(const WorkloadOptions& options, const WorkloadReport& report,
 }
 
 void print_tally(const Tally& tally, Output output, std::ostream& out) {
+    std::size_t expected = 0;
+    for (const auto& [name, seeds] : tally.expected) {
+        expected += seeds.size();
+        if (output != Output::json)
+            out << "expected failure " << name << ": " << seeds.size() << " seeds, the first is " << seeds.front()
+                << "\n";
+    }
     const auto ms = [](base::Duration d) { return std::chrono::duration_cast<std::chrono::milliseconds>(d).count(); };
     if (output == Output::json) {
         out << "{\"seeds\": " << tally.seeds << ", \"operations\": " << tally.operations
-            << ", \"failed\": " << tally.failed << ", \"simulated_s\": " << ms(tally.simulated) / 1000
-            << ", \"healed_ms_max\": " << ms(tally.healed) << ", \"turns_max\": " << tally.hardest.turns
-            << ", \"events_max\": " << tally.hardest.events << ", \"datagrams_max\": " << tally.hardest.datagrams
-            << "}\n"
+            << ", \"failed\": " << tally.failed << ", \"expected\": " << expected
+            << ", \"simulated_s\": " << ms(tally.simulated) / 1000 << ", \"healed_ms_max\": " << ms(tally.healed)
+            << ", \"turns_max\": " << tally.hardest.turns << ", \"events_max\": " << tally.hardest.events
+            << ", \"datagrams_max\": " << tally.hardest.datagrams << "}\n"
             << std::flush;
         return;
     }
     out << tally.seeds << " seeds, " << tally.operations << " operations, " << ms(tally.simulated) / 1000
-        << " s simulated: " << (tally.failed == 0 ? "nothing found" : std::to_string(tally.failed) + " failed")
+        << " s simulated: "
+        << (tally.failed == 0 ? (expected == 0 ? "nothing found" : "nothing else found")
+                              : std::to_string(tally.failed) + " failed")
         << "\n  healed after " << ms(tally.healed) << " ms at most; in one instant a node had at most "
         << tally.hardest.turns << " turns, " << tally.hardest.events << " events and " << tally.hardest.datagrams
         << " datagrams\n"
@@ -129,7 +141,15 @@ int run_workload_command(const WorkloadCommand& command, std::ostream& out) {
         options.seed = seed;
         const WorkloadReport report = try_workload(options);
         tally.add(report);
-        if (!report.findings.empty()) print_failure(options, report, command.output, out);
+        // Who asks for one seed wants to see its failure.
+        const ExpectedFailure* expected =
+            command.seeds.first == command.seeds.last ? nullptr : expected_failure(report);
+        if (expected != nullptr) {
+            tally.expected[expected->name].push_back(seed);
+        } else if (!report.findings.empty()) {
+            ++tally.failed;
+            print_failure(options, report, command.output, out);
+        }
         if (seed == command.seeds.last) break;
         if (tally.seeds % kSeedsOfOneLine == 0) print_tally(tally, command.output, out);
     }

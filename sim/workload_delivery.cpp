@@ -1,4 +1,4 @@
-// Operations of a workload: messages and streams by name, handlers, events.
+// Operations of a workload: messages and streams by name, handlers, services.
 
 #include "services/delivery/byte_streams.hpp"
 #include "sim/workload_operations_impl.hpp"
@@ -21,9 +21,11 @@ std::size_t random_size(base::Rng& rng) {
 
 }  // namespace
 
-std::string submit(Workload& w, std::size_t node, base::Rng& rng) {
+namespace {
+
+std::string submit_to(const std::string& name, Workload& w, std::size_t node, base::Rng& rng) {
     Letter letter;
-    letter.name = w.random_name(node, rng);
+    letter.name = name;
     letter.kind = rng.chance(0.5) ? MessageKind::request : MessageKind::send;
     letter.size = random_size(rng);
     letter.pattern = w.new_content();
@@ -44,6 +46,12 @@ std::string submit(Workload& w, std::size_t node, base::Rng& rng) {
     std::string text = std::to_string(count) + " to " + letter.name + ", " + std::to_string(letter.size) + " bytes";
     if (letter.options.ordering == delivery::Ordering::lane) text += ", ordered";
     return text + (letter.options.repetition == delivery::Repetition::idempotent ? ", idempotent" : "");
+}
+
+}  // namespace
+
+std::string submit(Workload& w, std::size_t node, base::Rng& rng) {
+    return submit_to(w.random_name(node, rng), w, node, rng);
 }
 
 std::string open_stream(Workload& w, std::size_t node, base::Rng& rng) {
@@ -100,11 +108,27 @@ std::string stop_serving(Workload& w, std::size_t node, base::Rng& rng) {
     return "'" + name + "'";
 }
 
-std::string publish(Workload& w, std::size_t node, base::Rng& rng) {
-    const std::size_t size = 1 + (rng.chance(0.1) ? 60'000 + rng.index(100'000) : rng.index(3000));
-    if (!w.app(node).subscription || rng.chance(0.2)) w.subscribe(node);
-    if (const auto position = w.publish(node, size); !position) return "is refused: " + position.error().message;
-    return std::to_string(size) + " bytes";
+std::string expose(Workload& w, std::size_t node, base::Rng& rng) {
+    auto& allowed = w.member(node).allowed;
+    if (allowed && rng.chance(0.3)) {
+        allowed.reset();
+        w.stack(node).services()->delivery.stop_serving(kWorkloadService, w.now());
+        return "nothing any more";
+    }
+    const std::size_t other = rng.index(w.size());
+    const Member& caller = w.member(other);
+    if (!allowed) allowed.emplace();
+    allowed->push_back(
+        std::array{caller.mesh, caller.mesh + '.' + caller.type, w.world().id(other).hex()}[rng.index(3)]);
+    (void)w.stack(node).services()->delivery.serve(kWorkloadService, {}, w.now());
+    return "a service to " + allowed->back();
+}
+
+std::string call(Workload& w, std::size_t node, base::Rng& rng) {
+    std::size_t other = rng.index(w.size());
+    for (std::size_t tried = 0; tried < w.size() && !w.member(other).allowed; ++tried)
+        other = (other + 1) % w.size();
+    return submit_to(w.member(other).mesh + '.' + w.member(other).type + kWorkloadService, w, node, rng);
 }
 
 }  // namespace grapevine::sim::operation

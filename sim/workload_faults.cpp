@@ -9,25 +9,24 @@ namespace grapevine::sim {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-constexpr base::Duration kFilesEvery = 5s;
-
-}  // namespace
-
 void Workload::start(std::size_t node) {
     Member& own = members_[node];
     const auto& absent = options_.absent;
     const bool is_absent = std::find(absent.begin(), absent.end(), node) != absent.end();
-    if (world_.power(node) != Power::off || is_absent) return;
+    if (world_.power(node) != Power::off || is_absent || own.standing == Standing::uninvited ||
+        own.standing == Standing::retired)
+        return;
     ++own.lives;
     own.app = {};
     own.paused = false;
+    owner_.disk(node).writes_refused = 0;
     world_.start(node);
+    if (!is_running(node)) return;
     if (stack(node).services()->delivery.serve("", delivery::Service{}, now()) != base::Admitted::yes)
         judge_.find(to_text(life(node)) + " may not serve");
     own.app.services.insert("");
-    keep_files(node);
+    if (own.allowed) (void)stack(node).services()->delivery.serve(kWorkloadService, {}, now());
+    resume_reading(node);
     world_.turn(node);
 }
 
@@ -35,6 +34,7 @@ void Workload::crash(std::size_t node, Host host) {
     judge_.on_crashed(life(node));
     members_[node].paused = false;
     world_.crash(node, host);
+    if (host == Host::silent) owner_.disk(node).lose_power(rng_);
 }
 
 void Workload::pause(std::size_t node) {
@@ -56,8 +56,8 @@ void Workload::leave(std::size_t node) {
 void Workload::hurt(const chaos::Fault& fault, std::vector<std::size_t> targets, base::Duration length) {
     const std::size_t first = targets.front();
     if (fault.primitive == chaos::Primitive::disk_full) {
-        members_[first].is_disk_full = true;
-        return later(length, [this, first] { members_[first].is_disk_full = false; });
+        owner_.disk(first).is_full = true;
+        return later(length, [this, first] { owner_.disk(first).is_full = false; });
     }
     if (fault.primitive == chaos::Primitive::wedge_node) judge_.on_paused(life(first), now() + length);
     const WorldFaults::Number number = faults_.apply(fault, std::move(targets));
@@ -70,15 +70,10 @@ void Workload::turn_links() {
     if (const auto next = faults_.next_deadline()) later(*next - now(), [this] { turn_links(); });
 }
 
-// What io/host does about once a minute is done more often here, because runs are short.
-void Workload::keep_files(std::size_t node) {
-    if (!members_[node].is_disk_full) members_[node].disk = stack(node).known_peers(now());
-    later(kFilesEvery, node, [this, node] { keep_files(node); });
-}
-
 void Workload::renew_ticket(std::size_t node) {
     members_[node].serial = new_serial();
     const base::Bytes ticket = ticket_of(world_.id(node), members_[node].serial, wire::AdmissionUse::member);
+    world_.installed(node).admission.tickets = {wire::admission_text(*wire::read_ticket(ticket))};
     const auto status = members_[node].serial % 2 == 0
                             ? stack(node).services()->admission.set_admission(authority_.id(), ticket, now())
                             : stack(node).services()->admission.take_ticket(*wire::open_ticket(ticket), now());
@@ -91,7 +86,10 @@ namespace {
 
 // The same key comes back after a while, at the same address, another port, or never.
 std::string come_back(Workload& w, std::size_t node, base::Rng& rng) {
-    if (!w.member(node).is_fixed && rng.chance(0.2)) return ", for good";
+    if (!w.member(node).is_fixed && !w.member(node).is_issuer && rng.chance(0.2)) {
+        if (w.member(node).standing == Standing::member) w.member(node).standing = Standing::retired;
+        return ", for good";
+    }
     const bool moves = !w.member(node).is_fixed && rng.chance(0.5);
     const base::Duration pause = rng.chance(0.3) ? 2s : rng.between(1600ms, 6s);
     w.later(pause, [&w, node, moves] {

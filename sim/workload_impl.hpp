@@ -1,8 +1,7 @@
 #pragma once
 
 // The internals of a workload: the nodes, the pending operations of their applications, and the tasks that their events
-// cause. The operations are in workload_delivery.cpp, workload_mesh.cpp, workload_links.cpp, workload_faults.cpp,
-// workload_middleboxes.cpp and workload_attacks.cpp.
+// cause. workload_operations_impl.hpp says where the operations are.
 
 #include <cstdint>
 #include <deque>
@@ -17,6 +16,7 @@
 
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
+#include "sim/operator.hpp"
 #include "sim/stack_world.hpp"
 #include "sim/workload.hpp"
 #include "sim/workload_judge.hpp"
@@ -27,6 +27,9 @@
 namespace grapevine::sim {
 
 inline constexpr std::string_view kWorkloadAlpn = "workload/1";
+inline constexpr const char* kWorkloadService = "/db";
+// As `init` has them. A run lets less time pass than both together, so no member needs a new token.
+inline constexpr std::chrono::days kWorkloadTicketLife{30}, kWorkloadGrace{90}, kWorkloadDaysMax{100};
 
 // One end of a stream of bytes: what it has to say and what it must hear, both patterns.
 struct Pipe {
@@ -45,11 +48,31 @@ struct App {
     std::map<quic::ConnectionRef, base::EndpointId> connections;
     std::map<base::TopicId, std::set<std::uint64_t>> topics;  // And what was heard there.
     std::optional<services::topics::SubscriptionId> subscription;
-    std::map<base::EndpointId, wire::Position> heard;  // The last event of each publisher.
+    std::map<std::uint64_t, EventId> unacknowledged;  // By token.
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
     std::uint64_t handed = 0;  // Messages that its handlers were given.
 };
+
+// A subscriber that stores its cursor with its results, and so outlives its node's process.
+struct EventReader {
+    wire::Cursor cursor;
+    std::optional<base::TimePoint> since{};  // Absent: it reads from the start.
+    std::set<EventId> got{};
+    std::map<base::EndpointId, wire::Position> last{};    // By publisher.
+    std::map<base::EndpointId, std::string_view> gaps{};  // The reason of the last one, by publisher.
+    std::string refusal{};                                // Of the last attempt to subscribe.
+};
+
+struct PublishedEvent {
+    std::size_t node = 0;
+    std::uint64_t content = 0;
+    std::size_t size = 0;
+    base::TimePoint at;
+    bool is_acknowledged = false;
+};
+
+enum class Standing : std::uint8_t { member, uninvited, removed, retired };  // retired: off for good.
 
 struct Member {
     std::string mesh;
@@ -57,8 +80,15 @@ struct Member {
     bool is_fixed = false;  // Keeps its address: where the others begin to look.
     std::uint32_t lives = 0;
     std::uint64_t serial = 0;  // Of its ticket.
-    node::KnownPeers disk;     // What its next incarnation begins with.
-    bool is_disk_full = false;
+    Standing standing = Standing::member;
+    bool has_token_mesh = false;
+    bool is_issuer = false;  // It is never retired: it may be the only one to know of a removal.
+    bool is_keeper = false;
+    bool has_lost_data = false;  // Its disk was damaged or restored.
+    bool was_cloned = false;
+    std::optional<EventReader> reader;
+    std::optional<std::vector<std::string>> allowed;  // Callers of its service, if it exposes one.
+    base::TimePoint seemed_well_at;                   // Nothing was wrong with it, or its health said so.
     bool paused = false;
     bool lacks_udp = false;  // Its network lets nothing through but to relays.
     App app;
@@ -80,6 +110,15 @@ public:
 
     // --- For operations.
     StackWorld& world() { return world_; }
+    Operator& owner() { return owner_; }
+    [[nodiscard]] bool has(Feature feature) const { return features_.contains(feature); }
+    // The calm does not begin within this time.
+    void hold_faults(base::Duration time) { calm_at_ = std::max(calm_at_, now() + time); }
+    // It runs, and belongs to its mesh.
+    [[nodiscard]] bool is_member(std::size_t node) const {
+        return is_running(node) && members_[node].standing == Standing::member;
+    }
+    [[nodiscard]] std::size_t first_of(const std::string& mesh) const;
     WorkloadJudge& judge() { return judge_; }
     stack::Stack& stack(std::size_t node) { return world_.stack(node); }
     App& app(std::size_t node) { return members_[node].app; }
@@ -105,6 +144,12 @@ public:
     // On the mesh of `node`. False: one that lasts until the end is under way, and so would this one.
     bool assault(std::size_t node, const Assault& how, base::Rng& rng);
     void renew_ticket(std::size_t node);
+    // workload_members.cpp. Gives the node a token of this issuer, and starts it anew.
+    base::Status admit(std::size_t node, std::size_t issuer);
+    void on_peered(const std::string& mesh) { peered_.insert(mesh); }
+    // workload_wear.cpp
+    void restart(std::size_t node, const std::function<void()>& while_off);
+    void pass_days(std::chrono::days days);
     std::uint64_t new_serial() { return ++serials_; }
     // Signed by the authority of the closed mesh.
     [[nodiscard]] base::Bytes ticket_of(const base::EndpointId& id, std::uint64_t serial, wire::AdmissionUse use) const;
@@ -116,9 +161,9 @@ public:
     base::TopicId random_topic(base::Rng& rng) const;
     // A number that no other content has.
     std::uint64_t new_content() { return ++contents_ << 20U; }
-    base::Result<wire::Position> publish(std::size_t node, std::size_t size);
-    // Begins a subscription to all that the workload publishes, in place of the one before.
-    void subscribe(std::size_t node);
+    base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
+    // Begins to read all that the workload publishes, in place of the reader before.
+    void begin_reading(std::size_t node, wire::ReadStart::Kind from);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
     void say(std::size_t node, quic::ConnectionRef connection, quic::StreamRef stream);
@@ -134,12 +179,36 @@ private:
     void cast();
     void pause(std::size_t node);
     void resume(std::size_t node);
-    void keep_files(std::size_t node);
     void turn_links();
     // workload_middleboxes.cpp
     void place_middleboxes();
+    [[nodiscard]] std::optional<base::SocketAddr> address_of(std::size_t node);
     void repair_middleboxes();
-    void configure(std::size_t node, stack::Config& config);
+    // workload_members.cpp
+    void install(std::size_t node);
+    void finish_joins();
+    void check_removed();
+
+    // workload_wear.cpp
+    void end_wear();
+
+    // workload_events.cpp
+    void resume_reading(std::size_t node);
+    void hear(std::size_t node, const stack::EventReport& report);
+    void take_event(std::size_t node, const services::topics::Event& event);
+    [[nodiscard]] std::set<EventId> events_held(const std::string& mesh);
+    [[nodiscard]] std::string missed_by(std::size_t node, const std::set<EventId>& held);
+    void await_readers(const std::vector<std::size_t>& nodes, const std::string& when);
+    void check_nothing_deleted();
+    void check_keepers();
+
+    // workload_health.cpp
+    void watch_health();
+    [[nodiscard]] std::string health_of(std::size_t node) const;
+    [[nodiscard]] bool is_true(std::size_t node, const telemetry::HealthIssue& issue) const;
+    void check_rest();
+    void check_health();
+
     void perform(const WorkloadStep& step);
     void run_to(base::TimePoint end);
     [[nodiscard]] bool run_until(const std::function<bool()>& condition, base::Duration limit);
@@ -153,6 +222,7 @@ private:
     void hear(std::size_t node, const quic::Event& event);
     void handle(std::size_t node, const delivery::Handle& handle);
     void answer(std::size_t node, const delivery::Handle& handle, delivery::Disposition verdict);
+    [[nodiscard]] bool is_allowed(std::size_t node, const delivery::Handle& handle);
     void on_flow(std::size_t node, const quic::StreamData& data);
     void greet(std::size_t node, const quic::Connected& connected);
 
@@ -164,6 +234,8 @@ private:
 
     // workload_calm.cpp
     void calm();
+    void end_faults();
+    [[nodiscard]] bool must_reach(std::size_t node, std::size_t other) const;
     [[nodiscard]] bool is_healed(std::string* why);
     [[nodiscard]] std::string wrong_in_directory(std::size_t node);
     [[nodiscard]] std::string wrong_in_overlay();
@@ -177,9 +249,11 @@ private:
 
     WorkloadOptions options_;
     WorkloadHooks hooks_;
+    Features features_;
     base::Rng rng_;
     std::deque<Campaign> campaigns_;  // Their peers live in the world.
     StackWorld world_;
+    Operator owner_{world_};
     WorkloadJudge judge_;
     base::SecretKey authority_;
     std::vector<Member> members_;
@@ -189,8 +263,11 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::vector<wire::RevokedTicket> revoked_;
-    std::map<std::pair<base::EndpointId, wire::Position>, std::pair<std::uint64_t, std::size_t>> published_;
+    std::map<EventId, PublishedEvent> published_;
+    std::set<std::string> peered_;  // Meshes that have let the other one with tokens in.
+    std::chrono::days days_passed_{};
     std::size_t doing_ = 0;
+    base::TimePoint calm_at_;
     bool is_calm_ = false;
     std::set<std::size_t> besiegers_;  // Machines that attack until the end.
     bool is_siege_watched_ = false;    // Nothing but they is at work.

@@ -80,6 +80,9 @@ public:
     // No fault is at work any more, and all have found each other again.
     void on_well(base::TimePoint now) { well_since_ = now; }
     void expect_acknowledged(const NodeRun& from, std::uint64_t sequence);
+    [[nodiscard]] bool was_handled(const NodeRun& from, std::uint64_t sequence) const {
+        return !sent_.at(by_sequence_.at({from, sequence})).handled_by.empty();
+    }
     // Something that is due before `until`.
     [[nodiscard]] bool awaits_anything(base::TimePoint until) const;
     // Whatever is overdue by now.

@@ -14,6 +14,12 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kPingDeadline = 5s;  // As stack.hpp says.
 
+// With a clock that is years ahead, a new ticket is rightly refused as expired.
+bool takes_tickets_by_hand(Workload& w, std::size_t node) {
+    return w.member(node).mesh == "mesh2" && !w.has(Feature::tokens) &&
+           w.world().spec(node).clock_skew < std::chrono::days(100);
+}
+
 }  // namespace
 
 std::string ask(Workload& w, std::size_t node, base::Rng& rng) {
@@ -69,7 +75,10 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     (void)stack.node().health().overload(now);
     expect(stack.node().members_of_type("gateway") <= rows.size(), "it has more gateways than members");
     expect(!stack.has_neighbor() || !stack.neighbors(now).empty(), "it has a neighbour that it does not list");
-    expect(!stack.duplicate_key(now), "it takes somebody for another node with its key");
+    (void)stack.udp();
+    expect(stack.traffic().upkeep().handshakes <= w.world().counter(node, "quic.handshakes_started"),
+           "it counts handshakes twice");
+    expect(w.member(node).was_cloned || !stack.duplicate_key(now), "it takes somebody for another node with its key");
     (void)stack.node().lost_members(now);
     (void)stack.why(w.random_name(node, rng), now);
     (void)stack.services()->lookup.meshes(now);
@@ -110,14 +119,14 @@ std::string set_load(Workload& w, std::size_t node, base::Rng& rng) {
 }
 
 std::string renew_ticket(Workload& w, std::size_t node, base::Rng&) {
-    if (w.member(node).mesh != "mesh2") return "";
+    if (!takes_tickets_by_hand(w, node)) return "";
     w.renew_ticket(node);
     return "serial " + std::to_string(w.member(node).serial);
 }
 
 // A ticket that is not used any more: nobody may be put out by it.
 std::string revoke(Workload& w, std::size_t node, base::Rng&) {
-    if (w.member(node).mesh != "mesh2") return "";
+    if (!takes_tickets_by_hand(w, node)) return "";
     const std::uint64_t old = w.member(node).serial;
     w.renew_ticket(node);
     w.stack(node).services()->admission.take_revocations(w.revocations(old), w.now());
@@ -129,7 +138,7 @@ std::string revoke(Workload& w, std::size_t node, base::Rng&) {
 
 // A second authority counts for a while, as when a mesh changes it. It signed nothing: nobody may be put out.
 std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
-    if (w.member(node).mesh != "mesh2") return "";
+    if (!takes_tickets_by_hand(w, node)) return "";
     const base::EndpointId second = base::SecretKey::from_seed(base::Bytes(32, 201))->id();
     const auto expect = [&w, node](bool holds, std::string_view what) {
         if (!holds) w.judge().find(to_text(w.life(node)) + ": " + std::string(what));

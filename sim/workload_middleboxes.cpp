@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "sim/sites.hpp"
 #include "sim/workload_operations_impl.hpp"
 
 namespace grapevine::sim {
@@ -26,18 +27,23 @@ paths::NatBehavior any_of_kinds(const std::array<paths::NatBehavior, Count>& kin
 
 }  // namespace
 
-// In half of the seeds there is nothing of it.
+// In half of the seeds without hubs there is nothing of it.
 void Workload::place_middleboxes() {
     base::Rng rng(options_.seed ^ 0x6e617473ULL);
-    if (rng.chance(0.5)) return;
+    if (rng.chance(0.5) && !has(Feature::hubs)) return;
     Middleboxes& boxes = world_.middleboxes();
-    const std::size_t relays = rng.chance(0.3) ? 0 : 1 + rng.index(kRelaysMax);
-    for (std::size_t relay = 0; relay < relays; ++relay)
+    const std::size_t apart = rng.chance(0.3) || has(Feature::hubs) ? 0 : 1 + rng.index(kRelaysMax);
+    for (std::size_t relay = 0; relay < apart; ++relay)
         boxes.add_relay();
+    const std::size_t relays = has(Feature::hubs) ? 1 : apart;
     const auto kind = [&] { return relays == 0 ? any_of_kinds(kWithoutRelay, rng) : any_of_kinds(kWithRelay, rng); };
     std::optional<std::size_t> last;
     for (std::size_t node = 0; node < size(); ++node) {
         if (members_[node].is_fixed) continue;
+        if (has(Feature::mobile) && members_[node].mesh == "mesh2") {
+            boxes.put_behind(node, boxes.add_nat(paths::kSymmetric));
+            continue;
+        }
         if (relays > 0 && rng.chance(0.1)) {
             members_[node].lacks_udp = true;
             boxes.block_udp(node);
@@ -49,6 +55,10 @@ void Workload::place_middleboxes() {
         }
         boxes.put_behind(node, *last);
     }
+}
+
+std::optional<base::SocketAddr> Workload::address_of(std::size_t node) {
+    return world_.middleboxes().nat_of(node) ? std::nullopt : std::optional(public_addr(node));
 }
 
 void Workload::repair_middleboxes() {

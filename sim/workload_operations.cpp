@@ -18,14 +18,20 @@ constexpr std::array kOperations{
     Operation{"cancel", 3, operation::cancel, "Delivery::cancel Node::cancel"},
     Operation{"serve", 3, operation::serve, "Delivery::serve Delivery::answer Node::serve Node::serve_streams"},
     Operation{"stop_serving", 2, operation::stop_serving, "Delivery::stop_serving"},
-    Operation{
-        "publish", 6, operation::publish,
-        "Topics::publish Topics::subscribe Topics::unsubscribe Node::publish Node::on_publish_room Node::subscribe"},
+    Operation{"publish", 24, operation::publish, "Topics::publish Topics::on_disk Node::publish Node::on_publish_room"},
+    Operation{"subscribe", 8, operation::subscribe, "Topics::subscribe Topics::unsubscribe Node::subscribe"},
+    Operation{"expose", 4, operation::expose, ""},
+    Operation{"call", 8, operation::call, ""},
+    Operation{"invite", 4, operation::invite, "Issuing::invite Issuing::withdraw"},
+    Operation{"remove", 2, operation::remove, "Issuing::remove RecordExchange::publish"},
+    Operation{"delegate", 2, operation::delegate, "Issuing::set_certificate"},
+    Operation{"peer", 3, operation::peer, "Issuing::peer"},
     Operation{"ask", 6, operation::ask, "Lookup::ask"},
     Operation{"ping", 5, operation::ping, "Stack::ping Node::ping"},
     Operation{
         "look", 4, operation::look,
         "Stack::node Stack::services Stack::known_peers Stack::neighbors "
+        "Stack::traffic Stack::member_changes Stack::udp "
         "Stack::why Stack::cut_off Stack::id Delivery::failing Stack::missed_fabric_seeds "
         "Stack::named_counters Stack::metrics Stack::leak_limits Stack::has_neighbor Stack::turned_away Stack::seeds "
         "Stack::duplicate_key Lookup::meshes Lookup::cache Lookup::known_gateways Watch::watched "
@@ -61,6 +67,13 @@ constexpr std::array kOperations{
     Operation{"restart_router", 1, operation::restart_router, "", Purpose::harm},
     Operation{"block_udp", 1, operation::block_udp, "", Purpose::harm},
     Operation{"attack", 1, operation::attack, "", Purpose::harm},
+    Operation{"away", 4, operation::away, "", Purpose::wear},
+    Operation{"wrong_clock", 4, operation::wrong_clock, "", Purpose::wear},
+    Operation{"restore", 3, operation::restore, "", Purpose::wear},
+    Operation{"clone", 2, operation::clone, "", Purpose::wear},
+    Operation{"damage_state", 2, operation::damage_state, "", Purpose::wear},
+    Operation{"damage_events", 4, operation::damage_events, "", Purpose::wear},
+    Operation{"fill_disk", 3, operation::fill_disk, "", Purpose::wear},
 };
 
 constexpr std::array kOtherwise{
@@ -74,13 +87,10 @@ constexpr std::array kOtherwise{
             "tests/discovery_test.py: there is nothing to be found in a simulated network"},
     Covered{"Stack::add_service", "src/stack/added_service_test.cpp"},
     Covered{"Topics::withdraw", "tests/topics_test.py: only clients of the control socket go away"},
-    Covered{"Topics::on_disk", "src/services/topics/world_test.cpp: only there do nodes have disks"},
     Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
-    Covered{"Admission::admits_to_relay Stack::on_relay_up",
-            "sim/reach_test.cpp: only there do nodes have connections to relays"},
+    Covered{"Admission::admits_to_relay Stack::on_relay_up Stack::discover_address", "the world, for its relays"},
     Covered{"Node::set_forwarding Stack::send_state Stack::refuse",
             "tests/forward*_test.py: a simulated node has no TCP sockets"},
-    Covered{"Stack::discover_address", "tests/nat_relay_test.py"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "
             "Node::handle",

@@ -18,8 +18,8 @@ class Workload;
 // What was done, in a few words; empty: nobody could do it now.
 using Perform = std::string (*)(Workload& workload, std::size_t node, base::Rng& rng);
 
-// What an operation is for: to use a node, or to make things hard for it.
-enum class Purpose : std::uint8_t { use, harm };
+// What an operation is for: to use a node, to make things hard for it for some seconds, or as only months do.
+enum class Purpose : std::uint8_t { use, harm, wear };
 
 struct Operation {
     std::string_view name;

@@ -16,7 +16,27 @@ std::string reset_stream(Workload& w, std::size_t node, base::Rng& rng);
 std::string cancel(Workload& w, std::size_t node, base::Rng& rng);
 std::string serve(Workload& w, std::size_t node, base::Rng& rng);
 std::string stop_serving(Workload& w, std::size_t node, base::Rng& rng);
+std::string expose(Workload& w, std::size_t node, base::Rng& rng);
+std::string call(Workload& w, std::size_t node, base::Rng& rng);
+
+// workload_events.cpp
 std::string publish(Workload& w, std::size_t node, base::Rng& rng);
+std::string subscribe(Workload& w, std::size_t node, base::Rng& rng);
+
+// workload_members.cpp
+std::string invite(Workload& w, std::size_t node, base::Rng& rng);
+std::string remove(Workload& w, std::size_t node, base::Rng& rng);
+std::string delegate(Workload& w, std::size_t node, base::Rng& rng);
+std::string peer(Workload& w, std::size_t node, base::Rng& rng);
+
+// workload_wear.cpp
+std::string away(Workload& w, std::size_t node, base::Rng& rng);
+std::string wrong_clock(Workload& w, std::size_t node, base::Rng& rng);
+std::string restore(Workload& w, std::size_t node, base::Rng& rng);
+std::string clone(Workload& w, std::size_t node, base::Rng& rng);
+std::string damage_state(Workload& w, std::size_t node, base::Rng& rng);
+std::string damage_events(Workload& w, std::size_t node, base::Rng& rng);
+std::string fill_disk(Workload& w, std::size_t node, base::Rng& rng);
 
 // workload_mesh.cpp
 std::string ask(Workload& w, std::size_t node, base::Rng& rng);

@@ -60,7 +60,7 @@ WorkloadOptions shrink_workload(const WorkloadOptions& options, const std::strin
         attempt.only = with(some);
         return fails(attempt);
     }));
-    const std::vector<std::size_t> nodes = spare_nodes(options.seed);
+    const std::vector<std::size_t> nodes = spare_nodes(options);
     const auto kept = shrink(nodes, kShrinkTriesMax / 5, [&](const std::vector<std::size_t>& some) {
         WorkloadOptions attempt = shorter;
         attempt.absent = others(nodes, some);

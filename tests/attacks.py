@@ -34,6 +34,7 @@ ATTACKS = {
     "half-open": (100, 300, True),
     "reflect": (1, 20, False),
     "punch": (1, 20, False),
+    "ask-for-dials": (1, 20, False),
     "eclipse": (64, 64, False),
     "accuse": (20, 300, False),
     "forge": (20, 300, False),

@@ -29,9 +29,11 @@ def ip(*words, host=None):
 
 
 class Host:
-    """A machine with an own home, an own loopback and one address, which has the default route."""
+    """A machine with an own home, an own loopback and one address, which has the default route. It is plugged into the
+    test's bridge, or into the bridge "lan" of a `router`."""
 
-    def __init__(self, home, name, address):
+    def __init__(self, home, name, address, router=None):
+        self.router = router
         self.home = home / name
         self.cable = "to-" + name
         self.home.mkdir()
@@ -40,8 +42,8 @@ class Host:
         own = os.readlink("/proc/self/ns/net")
         cli.wait_until(lambda: os.readlink(f"/proc/{self.holder.pid}/ns/net") != own, 10, "a namespace for " + name)
         self.inside = ("nsenter", f"--net=/proc/{self.holder.pid}/ns/net")
-        ip("link", "add", self.cable, "type", "veth", "peer", "name", "eth0", "netns", self.holder.pid)
-        ip("link", "set", self.cable, "master", "net", "up")
+        ip("link", "add", self.cable, "type", "veth", "peer", "name", "eth0", "netns", self.holder.pid, host=router)
+        ip("link", "set", self.cable, "master", "lan" if router else "net", "up", host=router)
         ip("link", "set", "lo", "up", host=self)
         ip("link", "set", "eth0", "up", host=self)
         self.get_address(address)
@@ -50,7 +52,7 @@ class Host:
         return self
 
     def __exit__(self, *_):
-        ip("link", "del", self.cable)  # The kernel takes its time to do that with the namespace.
+        ip("link", "del", self.cable, host=self.router)  # The kernel takes its time to do that with the namespace.
         self.holder.stdin.close()
         self.holder.wait()
 

@@ -38,7 +38,7 @@ public:
     /// For a program that has a loop of its own, in place of run(): wait until descriptor() is readable (poll, epoll,
     /// or whatever your loop has), then call run_ready(). Timers need no timeout of yours: they make the descriptor
     /// readable, too. The descriptor stays the loop's, and the same for its whole life. Errors: failed (the process has
-    /// no descriptor left).
+    /// no descriptor left, or /proc is not mounted).
     Result<int> descriptor();
     /// Runs what is ready, and never waits. Call it once before you wait for the first time. False: stop() was called.
     bool run_ready();

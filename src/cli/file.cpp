@@ -11,6 +11,8 @@
 
 #include "base/encoding.hpp"
 #include "base/lines.hpp"
+#include "base/toml_text.hpp"
+#include "base/utf8.hpp"
 #include "cli/flags.hpp"
 
 namespace grapevine::cli {
@@ -21,7 +23,7 @@ std::string place(const std::string& path, const toml::node& node) {
 }
 
 std::optional<std::string> scalar(const toml::node& node) {
-    if (const auto* text = node.as_string()) return text->get();
+    if (const auto* text = node.as_string()) return base::from_toml_parser(text->get());
     if (const auto* number = node.as_integer()) return std::to_string(number->get());
     if (const auto* truth = node.as_boolean()) return truth->get() ? "true" : "false";
     return std::nullopt;
@@ -42,7 +44,7 @@ base::Result<FileValue> value_of(const std::string& path, const std::string& key
     }
     for (const toml::node& item : *array) {
         if (!item.is_string()) return base::invalid(where + ": every item of the array must be a string");
-        value.items.push_back(item.as_string()->get());
+        value.items.push_back(*scalar(item));
     }
     return value;
 }
@@ -51,7 +53,7 @@ base::Result<FileValues> values_of(const toml::table& table, const std::string& 
                                    std::span<const std::string_view> keys) {
     FileValues out;
     for (const auto& [name, node] : table) {
-        const std::string key(name.str());
+        const std::string key = base::from_toml_parser(name.str());
         if (std::find(keys.begin(), keys.end(), key) == keys.end()) {
             const std::string_view near = closest(key, keys);
             return base::invalid(place(path, node) + ": " + base::printable(key) + ": unknown key" +
@@ -84,11 +86,12 @@ base::Result<FileValues> parse_config(std::string_view text, const std::string& 
         return base::invalid(path + ":" + std::to_string(*line) + ": a line of more than " +
                              std::to_string(kConfigLineBytesMax) + " bytes");
     }
+    if (!base::is_utf8(text)) return base::invalid(path + ": is not UTF-8");
     try {
-        return values_of(toml::parse(text, path), path, keys);
+        return values_of(toml::parse(base::to_toml_parser(text), path), path, keys);
     } catch (const toml::parse_error& error) {
         return base::invalid(path + ":" + std::to_string(error.source().begin.line) + ": " +
-                             base::printable(error.description(), 160));
+                             base::printable(base::from_toml_parser(error.description()), 160));
     } catch (const std::logic_error& error) {
         return base::invalid(path + ": " + base::printable(error.what(), 160));
     }

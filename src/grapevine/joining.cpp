@@ -5,9 +5,10 @@
 #include "admission/calendar.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
-#include "grapevine/node_admission.hpp"
 #include "grapevine/node_main_settings.hpp"
 #include "grapevine/node_start.hpp"
+#include "io/files/admission_files.hpp"
+#include "io/files/directory_files.hpp"
 #include "io/files/files.hpp"
 #include "stack/services.hpp"
 #include "wire/revoked_nodes.hpp"
@@ -36,7 +37,8 @@ bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
     return std::ranges::count(services::kStores, name) > 0 ||
            std::ranges::count(
-               std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", kTicketFile}, name) > 0;
+               std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},
+               name) > 0;
 }
 
 tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, const wire::Invitation& invitation) {
@@ -103,8 +105,10 @@ private:
 
     stack::Services& services() { return *host_->stack().services(); }
 
-    void on_event(stack::Event&) override {
-        if (host_ && (!services().admission.own_ticket().empty() || services().renewal.refusal())) runtime_.stop();
+    // It leaves in order, so that the issuer need not wait for its connections to time out.
+    void on_event(stack::Event& event) override {
+        if (std::holds_alternative<stack::Left>(event)) return runtime_.stop();
+        if (host_ && (!services().admission.own_ticket().empty() || services().renewal.refusal())) host_->leave();
     }
 
     std::string troubles() {
@@ -125,8 +129,8 @@ bool is_shut_out(const fs::path& data_dir, const wire::SignedTicket& ticket) {
     const base::WallTime now{
         static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1))};
     if (admission::has_expired(admission::lapses_unix_s(ticket.value), now)) return true;
-    const auto stored =
-        services::decode_stored_records(read_stored(data_dir, services::kRecordsStore).value_or(base::Bytes()));
+    const auto stored = services::decode_stored_records(
+        stack::read_stored(io::DirectoryFiles(data_dir), services::kRecordsStore).value_or(base::Bytes()));
     admission::Records records;
     for (const auto& [learned, envelope] : stored.value_or(services::StoredRecords{}))
         if (auto record = wire::read_record(envelope)) (void)records.add(std::move(*record), learned, now);
@@ -153,7 +157,7 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
 tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const wire::JoinToken& token) {
     const fs::path& path = given.data_dir;
     const wire::Invitation& invitation = token.invitation.value;
-    const auto kept = io::read_ticket_file(path / kTicketFile);
+    const auto kept = io::read_ticket_file(path / stack::kTicketFile);
     const bool is_this_token =
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::number_of(invitation.key);
     const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
@@ -174,7 +178,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
     draft.reset();  // While the directory is locked.
     if (!ticket) return tl::unexpected(ticket.error());
-    if (const auto written = io::write_ticket_file(path / kTicketFile, *ticket); !written)
+    if (const auto written = io::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
         return join_fails(written.error());
     return Joined{Joined::When::now, std::move(*options), *key};
 }
@@ -209,12 +213,12 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& given) {
 
 bool is_inhabited(const fs::path& data_dir) {
     std::error_code ignored;
-    return std::ranges::any_of(std::array{cli::kKeptSettingsFile, kTicketFile, "network", "events"},
+    return std::ranges::any_of(std::array{cli::kKeptSettingsFile, stack::kTicketFile, "network", "events"},
                                [&](const char* name) { return fs::exists(data_dir / name, ignored); });
 }
 
 base::Error lives_there(const fs::path& data_dir) {
-    const auto ticket = io::read_ticket_file(data_dir / kTicketFile);
+    const auto ticket = io::read_ticket_file(data_dir / stack::kTicketFile);
     return {base::ErrorCode::busy,
             io::file_subject("data directory", data_dir) + ": a node" +
                 (ticket ? " of mesh " + ticket->value.mesh : "") +

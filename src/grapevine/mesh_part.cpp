@@ -6,7 +6,6 @@
 
 #include "cli/version.hpp"
 #include "grapevine/convert.hpp"
-#include "grapevine/node_admission.hpp"
 #include "grapevine/node_events.hpp"
 #include "io/events/event_desk.hpp"
 #include "io/files/files.hpp"
@@ -24,15 +23,13 @@ MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io:
       allows_faults_(options.allow_faults),
       started_unix_ms_(host.runtime().wall_now().unix_ms),
       data_dir_(std::move(data_dir)),
-      admission_(data_dir_ ? std::optional(AdmissionKeeper{data_dir_->path(), mesh_,
-                                                           configured_trust(options).value_or(io::Trust{})})
-                           : std::nullopt),
-      admission_health_(host, options.mesh),
+      admission_health_(host.stack(), host.health(), options.mesh),
       gate_(std::make_shared<NodeGate>(host.runtime())),
       self_(std::make_shared<MeshPart*>(this)) {}
 
 MeshPart::~MeshPart() {
     gate_->close();
+    if (saving_) host_.runtime().cancel(*saving_);
     events().wait_for_disk();  // While the data directory is still locked.
     if (!data_dir_) return;
     if (const auto dir = io::registry_dir()) io::NodeRegistry(*dir).remove(record_);
@@ -132,10 +129,9 @@ void MeshPart::on_event(stack::Event& event) {
     const bool is_renamed = changed != nullptr && changed->change != stack::EntryChange::updated && data_dir_ &&
                             record_.name != host_.stack().node().own_name();
     if (is_renamed) refresh_record();
-    if (memory_) memory_->on_event(event);
     if (discovery_) discovery_->on_event(event);
-    if (admission_) keep_admission(event);
-    admission_health_.on_event(event);
+    if (state_) save(event);
+    admission_health_.on_event(event, host_.now());
     const NameOf name_of = [this](const base::EndpointId& id) { return host_.stack().node().name_of(id); };
     log_event(host_.runtime().log(), event, name_of);
     if (!listeners_.on_event) return;
@@ -143,24 +139,36 @@ void MeshPart::on_event(stack::Event& event) {
         tell("the listener of Node::on_event", listeners_.on_event, *seen);
 }
 
-void MeshPart::keep_admission(const stack::Event& event) {
+void MeshPart::save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded) {
+    if (!data_dir_) return;
+    stack::StateWriter::Parts parts{files_.emplace(data_dir_->path()), host_.stack(), host_.health(),
+                                    [this] { return host_.bound(); }};
+    state_.emplace(std::move(parts), settings, loaded, host_.now());
+    schedule_saving();
+}
+
+void MeshPart::schedule_saving() {
+    const auto due = state_->next_deadline();
+    if (saving_ || !due) return;
+    saving_ = host_.runtime().at(*due, stack::StateWriter::kWriteAfter, [this] {
+        saving_.reset();
+        state_->on_deadline(host_.now());
+        schedule_saving();
+    });
+}
+
+void MeshPart::save(const stack::Event& event) {
     if (const auto* news = std::get_if<stack::AdmissionNews>(&event);
         news != nullptr && news->event == stack::AdmissionEvent::decided)
         io::AuditLog(data_dir_->path())
             .add(host_.runtime().wall_now(), host_.stack().services()->issuing.name_of(news->peer), news->action,
                  {{"text", news->text}}, "done");
-    const auto kept = admission_->keep(event);
-    if (!kept) return;
-    if (*kept) {
-        host_.health().clear(telemetry::HealthCode::admission_file);
-    } else {
-        host_.health().raise(telemetry::HealthCode::admission_file, "",
-                             kept->error().message + "; the next restart forgets it", host_.now());
-    }
+    state_->on_event(event, host_.now());
+    schedule_saving();
 }
 
 void MeshPart::on_leaving() {
-    if (memory_) memory_->close();
+    if (state_) state_->close(host_.now());
 }
 
 void MeshPart::ping(std::string_view name, PingDone done) {

@@ -13,10 +13,7 @@
 
 #include <grapevine/node.hpp>
 
-#include "grapevine/admission_health.hpp"
 #include "grapevine/endpoint_impl.hpp"
-#include "grapevine/network_memory.hpp"
-#include "grapevine/node_admission.hpp"
 #include "grapevine/node_gate.hpp"
 #include "grapevine/producer.hpp"
 #include "grapevine/user_code.hpp"
@@ -24,7 +21,10 @@
 #include "io/control/node_registry.hpp"
 #include "io/discovery/discovery.hpp"
 #include "io/files/data_dir.hpp"
+#include "io/files/directory_files.hpp"
 #include "io/loop/upkeep.hpp"
+#include "stack/admission_health.hpp"
+#include "stack/state/saved_state.hpp"
 
 namespace grapevine {
 
@@ -46,7 +46,7 @@ public:
         discovery_.emplace(host_, key, config);
     }
     // With a data directory only.
-    void set_memory(std::unique_ptr<NetworkMemory> memory) { memory_ = std::move(memory); }
+    void save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded);
 
     // mesh_health.cpp
     void on_health(const telemetry::HealthNews& news) override;
@@ -104,7 +104,8 @@ private:
     base::Status start_control();
     base::Status write_records();
     void stay_published();
-    void keep_admission(const stack::Event& event);
+    void save(const stack::Event& event);
+    void schedule_saving();
     void finish_ping(const stack::PingDone& event);
     void request_stop();
     void finish_delivery(delivery::Finished& finished);
@@ -138,10 +139,11 @@ private:
     bool allows_faults_;
     std::uint64_t started_unix_ms_;
     std::optional<io::DataDir> data_dir_;
-    std::unique_ptr<NetworkMemory> memory_;
+    std::optional<io::TaskId> saving_;
+    std::optional<stack::StateWriter> state_;
     std::optional<io::Discovery> discovery_;
-    std::optional<AdmissionKeeper> admission_;  // There with the data directory.
-    AdmissionHealth admission_health_;
+    std::optional<io::DirectoryFiles> files_;  // There with the data directory.
+    stack::AdmissionHealth admission_health_;
     io::NodeRecord record_;
     std::vector<base::SocketAddr> published_at_;  // The record's addresses.
     bool is_registered_ = false;

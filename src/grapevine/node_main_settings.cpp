@@ -416,8 +416,8 @@ base::Error Settings::blame(SettingId id, const base::Error& error) const {
 
 base::Status Settings::read_admission(NodeOptions& options) const {
     const std::vector<std::string>& authorities = at(SettingId::authority).items;
-    if (authorities.size() > io::kAuthoritiesMax) {
-        return base::invalid("--authority: more than " + std::to_string(io::kAuthoritiesMax) + " (from " +
+    if (authorities.size() > stack::kAuthoritiesMax) {
+        return base::invalid("--authority: more than " + std::to_string(stack::kAuthoritiesMax) + " (from " +
                              at(SettingId::authority).origin + ")");
     }
     options.authority = authorities.empty() ? "" : authorities.front();

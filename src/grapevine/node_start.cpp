@@ -9,7 +9,7 @@
 #include "grapevine/convert.hpp"
 #include "grapevine/endpoint_impl.hpp"
 #include "grapevine/mesh_part.hpp"
-#include "grapevine/node_admission.hpp"
+#include "io/files/directory_files.hpp"
 #include "io/forward/dumbpipe.hpp"
 #include "io/telemetry/node_metrics.hpp"
 #include "services/admission/mesh_admission.hpp"
@@ -234,22 +234,8 @@ base::Status NodeStart::create() {
     telemetry::OpenSpan span = steps_.begin(spans::kMeshConfigured);
     auto config = host_config(options_, telemetry_->clock().unix_ns() / 1'000'000);
     if (!config) return fail_step(std::move(span), config.error());
-    const auto admission = admission_config(options_, data_dir_ ? &data_dir_->path() : nullptr, loop_.runtime());
-    if (!admission) return fail_step(std::move(span), admission.error());
-    config->stack.mesh->admission = *admission;
-    config->stack.mesh->admission.open = options_.open;
+    if (const auto loaded = load_state(*config); !loaded) return fail_step(std::move(span), loaded.error());
     if (options_.dumbpipe) io::speak_dumbpipe(*config);
-    if (const auto checked = services::check_admission(key_->id(), *config->stack.mesh); !checked) {
-        if (!options_.authority.empty()) return fail_step(std::move(span), checked.error());
-        loop_.runtime().log().write(io::LogLevel::error, "node.admission", "%s; this node starts without a ticket",
-                                    checked.error().message.c_str());
-        config->stack.mesh->admission.ticket.clear();
-    }
-    if (data_dir_) {
-        former_ = read_network_memory(data_dir_->path(), network_owner(), loop_.runtime());
-        config->former = former_.listened;
-        config->stack.mesh->known = former_.known;
-    }
     steps_.end(std::move(span));
     config->telemetry = telemetry_.get();
     config->boot = &steps_;
@@ -261,11 +247,8 @@ base::Status NodeStart::create() {
 
 base::Status NodeStart::publish() {
     telemetry::OpenSpan span = steps_.begin(spans::kControlStarted);
-    auto memory = data_dir_
-                      ? std::make_unique<NetworkMemory>(impl_->host(), data_dir_->path(), network_owner(), former_)
-                      : nullptr;
     auto part = std::make_unique<MeshPart>(impl_->host(), options_, std::move(data_dir_));
-    part->set_memory(std::move(memory));
+    part->save_state(admission_settings(), former_);
     const auto discovery = discovery_config(options_);
     if (!discovery) return fail_step(std::move(span), discovery.error());
     if (const auto set = part->set_forwarding(options_.forwarding); !set)
@@ -277,8 +260,33 @@ base::Status NodeStart::publish() {
     return {};
 }
 
-NetworkOwner NodeStart::network_owner() const {
-    return {key_->id(), options_.mesh, options_.fabric};
+stack::AdmissionSettings NodeStart::admission_settings() const {
+    return {options_.mesh,    options_.type,       options_.authority, options_.second_authority,
+            options_.tickets, options_.revocations};
+}
+
+base::Status NodeStart::load_state(io::HostConfig& config) {
+    io::Runtime& runtime = loop_.runtime();
+    const auto warn = [&](const std::string& line) {
+        runtime.log().write(io::LogLevel::warn, "node.state", "%s", line.c_str());
+    };
+    io::DirectoryFiles files(options_.data_dir);
+    auto loaded =
+        stack::load_state(key_->id(), admission_settings(), data_dir_ ? &files : nullptr, *config.stack.mesh, warn);
+    if (!loaded) return tl::unexpected(loaded.error());
+    former_ = std::move(*loaded);
+    config.former = former_.listened;
+    node::AdmissionConfig& admission = config.stack.mesh->admission;
+    admission.open = options_.open;
+    const auto offset = static_cast<std::uint64_t>(options_.clock_offset.count());  // Modulo 2^64, as added below.
+    admission.wall = [&runtime, offset](base::TimePoint) {
+        return base::WallTime{runtime.wall_now().unix_ms + offset};
+    };
+    if (data_dir_)
+        admission.keep = [files](std::string_view name, base::ByteView value) mutable {
+            return stack::write_stored(files, name, value);
+        };
+    return {};
 }
 
 telemetry::Resource NodeStart::resource() const {

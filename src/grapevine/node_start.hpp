@@ -13,11 +13,10 @@
 
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
-#include "grapevine/network_memory.hpp"
 #include "io/files/data_dir.hpp"
-#include "io/files/network_file.hpp"
 #include "io/host.hpp"
 #include "io/telemetry/node_telemetry.hpp"
+#include "stack/state/saved_state.hpp"
 #include "telemetry/steps.hpp"
 
 namespace grapevine {
@@ -55,7 +54,8 @@ private:
     Result<std::unique_ptr<Node>> finish(const Announce& announce);
     [[nodiscard]] std::uint64_t unix_ns(Instant instant) const;
     base::Status fail_step(telemetry::OpenSpan step, base::Error error);
-    [[nodiscard]] NetworkOwner network_owner() const;
+    base::Status load_state(io::HostConfig& config);
+    [[nodiscard]] stack::AdmissionSettings admission_settings() const;
     [[nodiscard]] telemetry::Resource resource() const;
     void describe_root();
     void warn_if_open();
@@ -68,7 +68,7 @@ private:
     telemetry::Steps steps_;
     std::optional<io::DataDir> data_dir_;
     std::optional<base::SecretKey> key_;
-    io::NetworkState former_;  // What a former incarnation left in the data directory.
+    stack::NetworkState former_;  // What a former incarnation left in the data directory.
     std::unique_ptr<Endpoint::Impl> impl_;
 };
 

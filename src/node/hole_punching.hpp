@@ -13,6 +13,7 @@
 // If hole punching fails, birthday-paradox traversal may follow (paths/birthday_traversal.hpp). The frame PunchMe tells
 // whether a side is ready for it.
 //
+// What a node does for another never makes it ask for the same help in turn, and assistance.hpp limits it.
 // Addresses from others are unverified and may belong to a third party, so each gets only one or two small datagrams.
 
 #include <cstddef>
@@ -23,7 +24,7 @@
 #include <utility>
 
 #include "base/ids.hpp"
-#include "base/token_bucket.hpp"
+#include "node/assistance.hpp"
 #include "node/service.hpp"
 #include "paths/observed_addresses.hpp"
 #include "wire/mesh.hpp"
@@ -31,7 +32,6 @@
 namespace grapevine::node {
 
 inline constexpr std::size_t kLocatesMax = 32;  // Without an answer yet; what is more is not asked.
-inline constexpr base::RateLimit kDialledForOthers{1, 8};
 
 struct PunchCounters {
     std::uint64_t sought = 0, answered = 0, introduced = 0, nats_opened = 0;
@@ -47,9 +47,12 @@ public:
                  PortsFor ports_for = {})
         : self_(self), observed_(observed), is_neighbor_(std::move(is_neighbor)), ports_for_(std::move(ports_for)) {}
 
-    void seek(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh, Work& work);
-    void introduce(const base::EndpointId& via, const base::EndpointId& peer, Work& work);
-    void locate(const base::EndpointId& via, const base::EndpointId& who, Work& work);
+    void seek(const base::EndpointId& peer, SessionChoice session, const std::optional<base::SocketAddr>& fresh,
+              Work& work);
+    // Connects to a member that cannot reach this node, as OpenNats has told.
+    void dial_back(const OpenNats& waiting, base::TimePoint now, Work& work);
+    void introduce(const base::EndpointId& via, const base::EndpointId& peer, base::TimePoint now, Work& work);
+    void locate(const base::EndpointId& via, const base::EndpointId& who, base::TimePoint now, Work& work);
 
     [[nodiscard]] std::optional<Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
@@ -60,13 +63,15 @@ public:
     }
 
     [[nodiscard]] const PunchCounters& counters() const { return counters_; }
+    [[nodiscard]] const AssistanceLimits& assistance() const { return assistance_; }
 
 private:
     void on_punch_me(const Peer& from, ExchangeId exchange, wire::PunchMe& punch, Work& work);
-    void on_introduce(const Peer& from, ExchangeId exchange, wire::Introduce& introduce, Work& work);
+    void on_introduce(const Peer& from, ExchangeId exchange, wire::Introduce& introduce, base::TimePoint now,
+                      Work& work);
     void on_locate(const Peer& from, ExchangeId exchange, const wire::Locate& locate, base::TimePoint now, Work& work);
     void on_located(const Peer& from, ExchangeId exchange, const wire::Located& located, Work& work);
-    [[nodiscard]] wire::PunchMe own_word_to(const base::EndpointId& peer) const {
+    [[nodiscard]] wire::PunchMe punch_for(const base::EndpointId& peer) const {
         return {self_, observed_.to_punch(), ports_for_ ? ports_for_(peer) : wire::OuterPorts::untold};
     }
 
@@ -75,7 +80,7 @@ private:
     IsNeighbor is_neighbor_;
     PortsFor ports_for_;
     std::map<ExchangeId, base::EndpointId> locating_;  // Whom this node asked for.
-    base::TokenBucket dialled_for_others_;
+    AssistanceLimits assistance_;
     PunchCounters counters_;
 };
 

@@ -46,7 +46,7 @@ protected:
 };
 
 TEST_F(HolePunchingTest, BothSidesHearWhereTheOtherWaits) {
-    punching_.seek(id(2), std::nullopt, work_);
+    punching_.seek(id(2), SessionChoice::dial, std::nullopt, work_);
     const auto asked = told<BeginExchange>();
     ASSERT_EQ(asked.size(), 1U);
     EXPECT_EQ(asked[0].frame, wire::MeshFrame(wire::PunchMe{id(1), {at(1)}}));
@@ -72,7 +72,7 @@ TEST_F(HolePunchingTest, EachSideSaysWhetherPortsMayBeGuessed) {
 }
 
 TEST_F(HolePunchingTest, ANeighbourIsAskedWhereItSeesAPeer) {
-    punching_.locate(id(7), id(2), work_);
+    punching_.locate(id(7), id(2), {}, work_);
     const auto asked = told<BeginExchange>();
     ASSERT_EQ(asked.size(), 1U);
     EXPECT_EQ(asked[0].peer, id(7));
@@ -87,7 +87,7 @@ TEST_F(HolePunchingTest, ANeighbourIsAskedWhereItSeesAPeer) {
 }
 
 TEST_F(HolePunchingTest, WhoWasNotAskedIsNoWitness) {
-    punching_.locate(id(7), id(2), work_);
+    punching_.locate(id(7), id(2), {}, work_);
     receive({id(8)}, ExchangeId{100}, wire::Located{at(3)});
     EXPECT_TRUE(told<WasLocated>().empty());
     ASSERT_EQ(told<EndExchange>().size(), 1U);
@@ -109,7 +109,7 @@ TEST_F(HolePunchingTest, APeerHearsWhereAnotherOneIsSeen) {
     EXPECT_EQ(told<BeginExchange>().size(), 1U);
     for (std::uint64_t n = 7; n < 100; n += 2)
         receive(member, ExchangeId{n}, wire::Locate{id(5)});
-    EXPECT_EQ(told<BeginExchange>().size(), kDialledForOthers.burst) << "a few a second";
+    EXPECT_EQ(told<BeginExchange>().size(), kAssistanceBudget.burst / (kRequestCost + kDialCost));
 }
 
 TEST_F(HolePunchingTest, NobodyIsDialledForAVisitor) {

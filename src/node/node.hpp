@@ -112,9 +112,16 @@ public:
     void forget_observers() { observed_.clear(); }  // This machine is in another network than before.
 
     // NAT traversal (hole_punching.hpp). A member does not answer: its neighbours are asked to tell it that we want in.
-    void introduce_to(const base::EndpointId& peer, base::TimePoint now);
+    void introduce_to(const base::EndpointId& peer, std::size_t introducers_max, base::TimePoint now);
+    void dial_back(const OpenNats& waiting, base::TimePoint now);
+    // Peers that ask for such help without end (assistance.hpp).
+    [[nodiscard]] std::vector<base::EndpointId> excessive_askers(base::TimePoint now) const;
+    // Whether an application gossips there, and not the node itself.
+    [[nodiscard]] bool is_application_topic(const base::TopicId& topic) const {
+        return !is_mesh_topic(topic) && !is_reserved(topic);
+    }
     // Agrees with a connected peer on a better path. SuggestPaths follows.
-    void seek_paths(const base::EndpointId& peer, base::TimePoint now,
+    void seek_paths(const base::EndpointId& peer, SessionChoice session, base::TimePoint now,
                     const std::optional<base::SocketAddr>& fresh = std::nullopt);
     // Asks neighbours and gateways where they see a peer, or this node itself. WasLocated follows for each answer.
     void locate(const base::EndpointId& who, base::TimePoint now);
@@ -359,6 +366,8 @@ private:
     // The address book has only those members whom this node has dealt with. The directory has the others.
     void look_up(const base::EndpointId& peer, base::TimePoint now) const;
     [[nodiscard]] std::vector<base::EndpointId> introducers_to(const base::EndpointId& peer);
+    [[nodiscard]] std::vector<base::EndpointId> nearest_of(const std::vector<base::EndpointId>& wanted,
+                                                           const base::EndpointId& avoided) const;
     [[nodiscard]] std::vector<base::EndpointId> witnesses_of(const base::EndpointId& peer);
     void choose_witness_gateways();
 

@@ -16,8 +16,9 @@ constexpr std::size_t kWitnessGateways = 2;  // Of kWitnessesMax.
 void Node::announce_addrs() {
     std::vector<wire::TransportAddr> all;
     all.insert(all.end(), relays_.begin(), relays_.end());
+    // Each change is told to the whole mesh. With a relay, peers learn a changing port when they need it.
     for (const auto& addr : observed_.to_announce())
-        all.emplace_back(addr);
+        if (relays_.empty() || !observed_.is_unsteady(addr)) all.emplace_back(addr);
     all.insert(all.end(), addrs_.begin(), addrs_.end());
     if (all.size() > wire::kDigestAddrsMax) all.resize(wire::kDigestAddrsMax);
     if (all == announced_) return;
@@ -50,10 +51,21 @@ void Node::observe(const base::EndpointId& by, const base::SocketAddr& address, 
     announce_addrs();
 }
 
-void Node::seek_paths(const base::EndpointId& peer, base::TimePoint now, const std::optional<base::SocketAddr>& fresh) {
+void Node::dial_back(const OpenNats& waiting, base::TimePoint now) {
     if (!mesh_ || left_) return;
     const Input input(*this, now);
-    mesh_->punching.seek(peer, fresh, work_);
+    mesh_->punching.dial_back(waiting, now, work_);
+}
+
+std::vector<base::EndpointId> Node::excessive_askers(base::TimePoint now) const {
+    return mesh_ ? mesh_->punching.assistance().offenders(now) : std::vector<base::EndpointId>();
+}
+
+void Node::seek_paths(const base::EndpointId& peer, SessionChoice session, base::TimePoint now,
+                      const std::optional<base::SocketAddr>& fresh) {
+    if (!mesh_ || left_) return;
+    const Input input(*this, now);
+    mesh_->punching.seek(peer, session, fresh, work_);
 }
 
 void Node::set_local_addrs(const std::vector<base::SocketAddr>& addrs) {
@@ -81,28 +93,43 @@ std::vector<paths::Candidate> Node::addresses(const base::EndpointId& peer, base
     return book_.candidates(peer, now);
 }
 
-// Those of its neighbours that are ours as well, else some of its own: these know for sure how to reach it. The dial to
-// one of them may ask for introductions in turn. So that this does not go on through all the dead of a mass failure,
-// only a probe goes that far for a member that is probably dead.
+// Those of `wanted` that are the fewest links of the overlay away from this node, by breadth-first search.
+std::vector<base::EndpointId> Node::nearest_of(const std::vector<base::EndpointId>& wanted,
+                                               const base::EndpointId& avoided) const {
+    std::set<base::EndpointId> visited{self_, avoided};
+    std::vector<base::EndpointId> found;
+    for (std::vector<base::EndpointId> ring = mesh_neighbors(); found.empty() && !ring.empty();)
+        for (const base::EndpointId& id : std::exchange(ring, {})) {
+            if (!visited.insert(id).second) continue;
+            if (std::ranges::count(wanted, id) > 0) found.push_back(id);
+            if (const directory::Entry* entry = mesh_->directory.find(id))
+                std::ranges::copy(entry->digest().neighbors, std::back_inserter(ring));
+        }
+    return found;
+}
+
+// The peer's neighbours can reach it. The dial to one of them may need an introduction in turn, so the nearest are
+// chosen: each step is then closer, and the chain ends at a neighbour of ours. For a member that is probably dead, only
+// a probe begins such a chain, or a mass failure would begin thousands.
 std::vector<base::EndpointId> Node::introducers_to(const base::EndpointId& peer) {
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
-    std::vector<base::EndpointId> common, others;
-    for (const auto& neighbor : entry->digest().neighbors)
-        if (neighbor != self_) (is_mesh_neighbor(neighbor) ? common : others).push_back(neighbor);
     const bool is_doubted = mesh_->directory.is_suspected(peer) || (entry->was_linked && entry->cut_off_at);
-    if (is_doubted && now_ >= entry->probed_at + directory::kProbeWait) others.clear();
-    std::vector<base::EndpointId>& chosen = common.empty() ? others : common;
+    std::vector<base::EndpointId> chosen(entry->digest().neighbors.begin(), entry->digest().neighbors.end());
+    if (is_doubted && now_ >= entry->probed_at + directory::kProbeWait)
+        std::erase_if(chosen, [this](const base::EndpointId& id) { return !is_mesh_neighbor(id); });
+    else
+        chosen = nearest_of(chosen, peer);
     rng_.shuffle(chosen);
-    if (chosen.size() > kIntroducersMax) chosen.resize(kIntroducersMax);
     return chosen;
 }
 
-void Node::introduce_to(const base::EndpointId& peer, base::TimePoint now) {
-    if (!mesh_ || left_) return;
+void Node::introduce_to(const base::EndpointId& peer, std::size_t introducers_max, base::TimePoint now) {
+    if (!mesh_ || left_ || introducers_max == 0) return;
     const Input input(*this, now);
-    for (const auto& via : introducers_to(peer))
-        mesh_->punching.introduce(via, peer, work_);
+    const std::vector<base::EndpointId> introducers = introducers_to(peer);
+    for (std::size_t i = 0; i < std::min(introducers.size(), introducers_max); ++i)
+        mesh_->punching.introduce(introducers[i], peer, now, work_);
 }
 
 const KnownRelays& Node::known_relays() const {
@@ -122,9 +149,11 @@ const KnownRelays& Node::known_relays() const {
 void Node::choose_witness_gateways() {
     std::erase_if(witness_gateways_, [&](const auto& id) { return mesh_->directory.find(id) == nullptr; });
     std::vector<base::EndpointId> others;
+    const std::vector<KnownRelay>& relays = known_relays().relays;
     for (const auto& [id, entry] : mesh_->directory.entries())
-        if (entry.digest().type == kGatewayType && id != self_ &&
-            std::find(witness_gateways_.begin(), witness_gateways_.end(), id) == witness_gateways_.end())
+        if ((entry.digest().type == kGatewayType ||
+             std::ranges::count(relays, std::optional(id), &KnownRelay::server) > 0) &&
+            id != self_ && std::find(witness_gateways_.begin(), witness_gateways_.end(), id) == witness_gateways_.end())
             others.push_back(id);
     rng_.shuffle(others);
     for (const auto& id : others)
@@ -132,7 +161,7 @@ void Node::choose_witness_gateways() {
 }
 
 // Whom this node chose itself: neighbours that it dialled, those first that the peer is connected with as it says, and
-// gateways, which most others reach.
+// gateways and servers of relays, which most others reach.
 std::vector<base::EndpointId> Node::witnesses_of(const base::EndpointId& peer) {
     choose_witness_gateways();
     const directory::Entry* entry = mesh_->directory.find(peer);
@@ -159,7 +188,7 @@ void Node::locate(const base::EndpointId& who, base::TimePoint now) {
     if (!mesh_ || left_) return;
     const Input input(*this, now);
     for (const auto& witness : witnesses_of(who))
-        mesh_->punching.locate(witness, who, work_);
+        mesh_->punching.locate(witness, who, now, work_);
 }
 
 // They may also be the first to see this node from outside of its own network.
@@ -171,8 +200,8 @@ void Node::locate_through(const std::vector<base::EndpointId>& gateways, const b
     std::size_t witnesses = 0;
     for (const base::EndpointId& gateway : gateways) {
         if (gateway == who || ++witnesses > kWitnessGateways) continue;
-        if (!knows_router) mesh_->punching.locate(gateway, self_, work_);
-        mesh_->punching.locate(gateway, who, work_);
+        if (!knows_router) mesh_->punching.locate(gateway, self_, now, work_);
+        mesh_->punching.locate(gateway, who, now, work_);
     }
 }
 

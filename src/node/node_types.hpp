@@ -91,10 +91,11 @@ struct MeshConfig {
 
 struct Judgement {
     PeerRole standing = PeerRole::outsider;
-    std::string why{};     // Of an outsider, for this node's own log.
-    std::string words{};   // What the outsider is told.
-    bool is_busy = false;  // It says too many hellos: nothing was judged.
-    base::Bytes detail{};  // For the outsider, as wire::Refused has it.
+    std::string why{};        // Of an outsider, for this node's own log.
+    std::string words{};      // What the outsider is told.
+    bool is_busy = false;     // It says too many hellos: nothing was judged.
+    base::Bytes detail{};     // For the outsider, as wire::Refused has it.
+    bool got_ticket = false;  // With `detail`, so the outsider is no stranger.
 };
 enum class Caller : std::uint8_t { us, them };  // Who dialled.
 
@@ -158,6 +159,7 @@ struct WasLocated {
 struct OpenNats {
     std::vector<base::SocketAddr> addresses;
     base::EndpointId who;
+    base::EndpointId via{};  // Who has passed the request on.
 };
 
 // To the layer above.

@@ -220,6 +220,7 @@ std::vector<NamedCounter> Node::named_counters() const {
             {"introduced", punching.introduced},
             {"nats_opened", punching.nats_opened},
             {"locates", punching.locates},
+            {"refused", mesh_->punching.assistance().refused()},
             {"located_for_others", punching.located_for_others}});
     append_rates(counters, limits_.counters());
     append(counters, mesh_->directory);

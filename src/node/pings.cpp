@@ -48,7 +48,7 @@ RequestId Pings::ask(const base::EndpointId& peer, base::TimePoint now, Work& wo
 }
 
 void Pings::introduce(const base::EndpointId& peer, base::TimePoint now, Work& work) {
-    begin({{}, peer, rng_.next(), now, {}, 0}, work);
+    begin({{}, peer, wire::kGreetingNonce, now, {}, 0}, work);
 }
 
 void Pings::begin(Asked asked, Work& work) {

@@ -71,7 +71,8 @@ bool BirthdayTraversal::is_witnessed(const Peer& peer, base::TimePoint now) cons
 void BirthdayTraversal::on_punch(const base::EndpointId& id, base::TimePoint now) {
     if (running_ && running_->peer == id) return;
     Peer* peer = entry_of(id, now);
-    if (peer != nullptr && !peer->prepare_at && may_begin(*peer, now)) peer->prepare_at = now + config_.punch_time;
+    if (peer == nullptr || (peer->rounds > 0 && now < *peer->asked_at + search_pause(peer->rounds - 1))) return;
+    if (!peer->prepare_at && may_begin(*peer, now)) peer->prepare_at = now + config_.punch_time;
 }
 
 void BirthdayTraversal::on_witnessed(const base::EndpointId& id, const base::SocketAddr& at, NatMapping own,
@@ -193,12 +194,13 @@ void BirthdayTraversal::on_direct(const base::EndpointId& id) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
     peer->prepare_at.reset();
+    peer->rounds = 0;
     if (!peer->last) peers_.erase(id);
 }
 
 void BirthdayTraversal::on_closed(const base::EndpointId& id) {
     if (running_ && running_->peer == id) end(GuessState::missed);
-    on_direct(id);
+    if (Peer* peer = peers_.find(id)) peer->prepare_at.reset();
 }
 
 void BirthdayTraversal::on_network_changed() {
@@ -206,6 +208,7 @@ void BirthdayTraversal::on_network_changed() {
     for (auto& [id, peer] : peers_) {
         peer.last.reset();
         peer.seen.reset();
+        peer.rounds = 0;
     }
 }
 
@@ -265,6 +268,12 @@ void BirthdayTraversal::review(const std::function<bool(const base::EndpointId&,
 
 std::optional<std::uint16_t> BirthdayTraversal::lend_port(base::TimePoint now) {
     if (lent_.size() >= config_.lent_max) {
+        // All members ask their hub at once after its restart, and one port can answer many.
+        for (auto& [port, lent] : lent_) {
+            if (lent.fresh_for) continue;
+            lent.until = now + config_.lent_for;
+            return port;
+        }
         ++counters_.refused_full;
         return std::nullopt;
     }
@@ -285,7 +294,9 @@ std::optional<std::uint16_t> BirthdayTraversal::open_fresh_port(const base::Endp
         lent_.erase(*former);
         side_ports_.erase(*former);
     }
-    const auto port = kept_.size() < config_.kept_max ? lend_port(now) : std::nullopt;
+    const bool has_room = kept_.size() < config_.kept_max && lent_.size() < config_.lent_max;
+    if (!has_room) ++counters_.refused_full;
+    const auto port = has_room ? lend_port(now) : std::nullopt;
     if (port) lent_[*port].fresh_for = id;
     return port;
 }
@@ -299,6 +310,7 @@ void BirthdayTraversal::on_deadline(base::TimePoint now, GuessEffects& out) {
         if (!peer.prepare_at || *peer.prepare_at > now) continue;
         peer.prepare_at.reset();
         peer.asked_at = now;
+        ++peer.rounds;
         out.emplace_back(FindWitness{id});
     }
     for (auto it = lent_.begin(); it != lent_.end();) {

@@ -14,7 +14,8 @@
 //     sides start within a round trip.
 //  2. The peer's IP address comes from a *witness*, a member that this node chose (Node::locate) and that is directly
 //     connected to the peer. The peer itself could otherwise aim a thousand datagrams at a third party. If witnesses
-//     disagree, nothing is sent.
+//     disagree, nothing is sent. Witnesses are asked with the backoff of searches, which here outlasts the
+//     connection.
 //  3. `batch` probes of 56 bytes are sent each `tick`: 400 a second, or 34 kB/s with headers. After each `window`, the
 //     peer must answer through the relay, so that a slow link is not flooded. There is one attempt at a time, and
 //     hourly_max an hour, however many keys an attacker has. A peer is retried after missed_wait, or at once after a
@@ -121,7 +122,7 @@ public:
     BirthdayTraversal(const BirthdayTraversalConfig& config, base::Rng& rng)
         : config_(config), rng_(rng), peers_(config.peers_max) {}
 
-    // A hole punch begins with a peer to which only a relay leads.
+    // A thorough search begins for a peer to which only a relay leads.
     void on_punch(const base::EndpointId& peer, base::TimePoint now);
     // A witness sees it there. `own`: how this node's router maps, here and below.
     void on_witnessed(const base::EndpointId& peer, const base::SocketAddr& at, NatMapping own, base::TimePoint now,
@@ -174,6 +175,7 @@ private:
         std::optional<base::SocketAddr> seen;     // By them.
         base::TimePoint seen_at;
         bool is_disputed = false;
+        std::uint32_t rounds = 0;  // Of asking witnesses, since the last direct path or change of network.
         std::optional<GuessRow> last;
     };
     struct Attempt {

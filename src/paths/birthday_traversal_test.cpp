@@ -273,10 +273,11 @@ TEST_F(BirthdayTraversalTest, OfManyPeersTheOldestIsForgotten) {
     EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::missed);
 }
 
-TEST_F(BirthdayTraversalTest, PortsAreLentForAWhileAndToAFew) {
-    for (int i = 0; i < 8; ++i)
+TEST_F(BirthdayTraversalTest, AFewPortsAreLentForAWhileAndShared) {
+    for (int i = 0; i < 100; ++i)
         EXPECT_EQ(guessing_.use_of(guessing_.lend_port(now_).value_or(0)), PortUse::lent);
-    EXPECT_EQ(guessing_.lend_port(now_), std::nullopt);
+    EXPECT_EQ(guessing_.side_ports().size(), 8U);
+    EXPECT_EQ(guessing_.open_fresh_port(kPeer, now_), std::nullopt);
     EXPECT_EQ(guessing_.counters().refused_full, 1U);
     pass(5s);
     EXPECT_TRUE(guessing_.side_ports().empty());

@@ -67,6 +67,7 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
         return is_alike(old) && (old.vantage == vantage || vantage == Vantage::node_port);
     });
     observations_.push_back(word);
+    judge_steadiness(address, vantage);
     if (observations_.size() <= kObserversMax) return;
     const auto inside = std::find_if(observations_.begin(), observations_.end(),
                                      [](const Observation& known) { return is_inside(known.address); });
@@ -74,6 +75,16 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
                                       [&](const Observation& known) { return !is_member_(known.by); });
     const auto oldest = visitor == observations_.end() ? observations_.begin() : visitor;
     observations_.erase(inside == observations_.end() ? oldest : inside);
+}
+
+void ObservedAddresses::judge_steadiness(const base::SocketAddr& reported, Vantage vantage) {
+    if (ip_of(reported) != outer_ip()) return;
+    const base::SocketAddr before = std::exchange(last_, reported);
+    if (ip_of(before) != ip_of(reported) || std::ranges::count(observations_, reported, &Observation::address) > 1)
+        is_unsteady_ = was_random_ = false;
+    else if (before.port != reported.port)
+        is_unsteady_ = true;
+    if (is_unsteady_ && vantage == Vantage::other_port) was_random_ = is_symmetric();
 }
 
 void ObservedAddresses::forget(const base::EndpointId& by) {
@@ -134,7 +145,8 @@ NatMapping ObservedAddresses::mapping(base::IpFamily family) const {
     if (is_own(seen.ip)) return NatMapping::none;
     const bool same = std::all_of(seen.ports.begin(), seen.ports.end(),
                                   [&](std::uint16_t port) { return port == seen.ports.front(); });
-    if (same) return seen.ports.size() > 1 ? NatMapping::endpoint_independent : NatMapping::unknown;
+    if (seen.ports.size() == 1) return was_random_ && is_unsteady(seen.ip) ? NatMapping::random : NatMapping::unknown;
+    if (same) return NatMapping::endpoint_independent;
     return counts_up(seen.ports) ? NatMapping::counted : NatMapping::random;
 }
 
@@ -169,7 +181,7 @@ std::vector<base::SocketAddr> ObservedAddresses::to_punch() const {
         // Of several addresses, this machine may send from one that it does not announce.
         if (kind == NatMapping::none && !addr.is_loopback() && std::ranges::count(own_, addr) == 0) out.push_back(addr);
         if (is_told) continue;
-        if (kind != NatMapping::unknown) out.push_back(addr);  // Otherwise it is there already.
+        if (std::ranges::count(out, addr) == 0) out.push_back(addr);
         const int step = kind == NatMapping::random    ? 0
                          : kind == NatMapping::counted ? seen.ports.back() - seen.ports[seen.ports.size() - 2]
                                                        : 1;

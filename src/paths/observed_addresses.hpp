@@ -15,6 +15,8 @@
 //     about to punch a hole is also told the next kPredictedPorts ports, if the NAT is sequential or if a single report
 //     leaves that open.
 //  4. A report of a private address that this machine has lost was under way while it moved, and is ignored.
+//  5. A port is *unsteady* from the moment at which another one is reported for the same IP address, until two reports
+//     agree, or after one peer has seen two unrelated ports. With one observer at a time, nothing else reveals it.
 
 #include <algorithm>
 #include <array>
@@ -68,10 +70,14 @@ public:
     void clear() { observations_.clear(); }
 
     [[nodiscard]] NatMapping mapping(base::IpFamily family = base::IpFamily::v4) const;
+    [[nodiscard]] bool is_symmetric() const { return mapping() == NatMapping::random; }
     // The IPv4 address that counts, without port; absent: nobody has said any.
     [[nodiscard]] std::optional<base::SocketAddr> outer_ip() const;
     // Without those that this machine has anyway.
     [[nodiscard]] std::vector<base::SocketAddr> to_announce() const;
+    [[nodiscard]] bool is_unsteady(const base::SocketAddr& addr) const {
+        return is_unsteady_ && addr.family == last_.family && addr.ip == last_.ip;
+    }
     // The own ones as well: the peer may be in the same network. At most kPunchAddrsMax.
     [[nodiscard]] std::vector<base::SocketAddr> to_punch() const;
     // A peer sees an address that this machine does not have. So there is a NAT, also if it forwards a port, and the
@@ -105,7 +111,12 @@ private:
     [[nodiscard]] std::vector<Observation> believed(base::IpFamily family) const;
     [[nodiscard]] bool is_own(const base::SocketAddr& addr) const;
 
+    void judge_steadiness(const base::SocketAddr& reported, Vantage vantage);
+
     IsMember is_member_;
+    base::SocketAddr last_;  // The newest report of the public IPv4 address.
+    bool is_unsteady_ = false;
+    bool was_random_ = false;               // Since it is unsteady.
     std::deque<Observation> observations_;  // Newest last.
     std::vector<base::SocketAddr> own_;
     std::vector<base::SocketAddr> local_;

@@ -34,8 +34,7 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
     path->packet_max = std::max(path->packet_max, is_first ? kPacketMax : kPacketMin);
     if (is_first) {
         peer->active = route.remote;
-        if (is_relayed(route.remote)) peer->seek_at = now;
-        peer->seek_wait = config_.seek_first;
+        if (is_relayed(route.remote)) peer->search.restart(now);
     } else if (peer->speaks) {
         Path* active = find(*peer, peer->active);
         if (active == nullptr || (active != path && (peer->doubted_at || replaces(*peer, *path, *active, now))))
@@ -254,9 +253,8 @@ void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
         if (const Path* active = find(peer, peer.active); active != nullptr && peer.speaks)
             out.push_back(use(id, *active));
         doubt(peer, now, out);
-        peer.seek_wait = config_.seek_first;
         peer.damping = {};
-        if (is_relayed(peer.active)) peer.seek_at = now;
+        if (is_relayed(peer.active)) peer.search.restart(now);
         schedule(id, peer);
     }
 }
@@ -357,7 +355,7 @@ void PeerPaths::on_answer(const base::EndpointId& id, Peer& peer, const Route& f
     const bool was_doubted = is_active && std::exchange(peer.doubted_at, std::nullopt);
     if (is_active) {
         peer.decide_at.reset();
-        if (!is_relayed(peer.active) && !path->is_narrow) peer.seek_at.reset();
+        if (!is_relayed(peer.active) && !path->is_narrow) peer.search.stop();
         if (is_from_elsewhere) out.push_back(use(id, *path));
     }
     if (path->measurement && path->measurement->step)
@@ -427,32 +425,9 @@ void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause
     peer.active = to.route.remote;
     peer.doubted_at.reset();
     peer.decide_at.reset();
-    peer.seek_at.reset();
-    if (is_relayed(peer.active)) {
-        peer.seek_wait = config_.seek_first;
-        peer.seek_at = now + std::max(peer.seek_wait, peer.damping);
-    }
+    peer.search.stop();
+    if (is_relayed(peer.active)) peer.search.restart(now + std::max(config_.seek_first, peer.damping));
     measure(peer, to, now, out);
-}
-
-void PeerPaths::on_own_address(base::TimePoint now) {
-    for (auto& [id, peer] : peers_) {
-        if (!is_relayed(peer.active) && !peer.doubted_at) continue;
-        peer.seek_at = now;
-        peer.seek_wait = config_.seek_first;
-        schedule(id, peer);
-    }
-}
-
-void PeerPaths::ask_observers(base::TimePoint now, PathEffects& out) {
-    std::size_t asked = 0;
-    for (auto& [id, peer] : peers_) {
-        Path* path = is_relayed(peer.active) ? nullptr : find(peer, peer.active);
-        if (path == nullptr || peer.doubted_at || (!peer.speaks && peer.deaf >= kDeafChallenges)) continue;
-        ask(peer, *path, now, out);
-        schedule(id, peer);
-        if (++asked == kObserversAsked) return;
-    }
 }
 
 void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
@@ -462,22 +437,7 @@ void PeerPaths::on_deadline(base::TimePoint now, PathEffects& out) {
         for (Path& path : peer.paths)
             if (path.again_at && *path.again_at <= now) ask_again(peer, path, now, out);
         if (peer.decide_at && *peer.decide_at <= now) decide(id, peer, now, out);
-        if (peer.seek_at && *peer.seek_at <= now) {
-            // The paths that are sought may all be closed: that says nothing of the peer.
-            Path* active = peer.speaks ? nullptr : find(peer, peer.active);
-            if (active != nullptr) ask(peer, *active, now, out);
-            const bool is_open = std::ranges::any_of(peer.paths, [&](const Path& path) {
-                return !is_relayed(path.route.remote) && path.answered_at > peer.moved_at;
-            });
-            const bool is_repeated = peer.seek_wait > config_.seek_first && !is_open;
-            peer.seek_wait = std::min(peer.seek_wait * 2, config_.seek_max);
-            peer.seek_at = now + peer.seek_wait;
-            if (!peer.speaks && peer.deaf >= kDeafChallenges)
-                peer.seek_at.reset();
-            else
-                out.push_back(SeekPaths{id, true, is_repeated});
-            ask_observers(now, out);
-        }
+        if (const auto due = peer.search.due(); due && *due <= now) seek(id, peer, now, out);
         schedule(id, peer);
     }
 }
@@ -487,7 +447,7 @@ std::optional<base::TimePoint> PeerPaths::next_deadline() const {
 }
 
 void PeerPaths::schedule(const base::EndpointId& id, Peer& peer) {
-    auto due = base::earliest(peer.decide_at, peer.seek_at);
+    auto due = base::earliest(peer.decide_at, peer.search.due());
     for (const Path& path : peer.paths)
         due = base::earliest(due, path.again_at);
     if (due == peer.due) return;

@@ -20,10 +20,9 @@
 //     over. A direct path that fails within steady_after is probably poor under load, which probes do not show. The
 //     relay is then kept for seek_first, and four times as long after each further failure, as in route flap damping
 //     (RFC 2439). It is also kept while the direct path is slower by patience_max.
-//  6. While a peer is only relayed, hole punching (SeekPaths) is tried at once, then with a backoff from seek_first to
-//     seek_max, and again when our public address changes. A router does not announce a new address, so each attempt
-//     also asks two directly reached peers where they see us. They are also asked when a direct path fails and no other
-//     one answers.
+//  6. A direct path to a relayed peer is sought only for traffic that gains by it (path_search.hpp). A router does not
+//     announce a new address, so each search also asks two directly reached peers where they see us. They are also
+//     asked when a direct path fails and no other one answers.
 //  7. An address that has never answered is unverified, and may belong to a third party. It gets kUnverifiedChallenges
 //     each time it is named. config.unverified limits these per IP address or IPv6 /64, and config.unverified_of_peer
 //     per naming peer. Two suffice for hole punching: the first opens our NAT, and the peer's then gets in.
@@ -56,6 +55,7 @@
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
+#include "paths/path_search.hpp"
 #include "wire/path_probe.hpp"
 
 namespace grapevine::paths {
@@ -94,8 +94,8 @@ struct PeerPathsConfig {
     base::Duration patience_min = std::chrono::milliseconds(20);
     base::Duration patience_max = std::chrono::milliseconds(300);
     base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // As iroh's.
-    base::Duration seek_first = std::chrono::seconds(1);
-    base::Duration seek_max = std::chrono::minutes(10);
+    base::Duration seek_first = kSearchPauseMin;
+    base::Duration seek_max = kSearchPauseMax;
     base::Duration steady_after = std::chrono::minutes(1);
 };
 
@@ -118,12 +118,11 @@ struct UsePath {
     std::size_t packet_max = kPacketMin;
     friend bool operator==(const UsePath&, const UsePath&) = default;
 };
-// suggest() what is known of the peer. With `arranged`, also tell it where we may be reached, and ask it for the same:
-// that takes a connection that works, and would only burden a peer that is slow.
+// suggest() what is known of the peer, and do what `effort` says.
 struct SeekPaths {
     base::EndpointId peer;
-    bool arranged = false;
-    bool is_repeated = false;  // An arranged search was in vain before: no direct path has answered.
+    SearchEffort effort = SearchEffort::none;
+    bool is_repeated = false;  // A search was in vain before: no direct path has answered.
     friend bool operator==(const SeekPaths&, const SeekPaths&) = default;
 };
 enum class PathCause : std::uint8_t { better, lost, narrow };
@@ -192,8 +191,16 @@ public:
     void open_first_router(const Route& route, base::TimePoint now, PathEffects& out);
     // Sends a probe there, within the budget for unverified addresses. KnockAnswered may follow.
     void knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out);
-    // This node can be reached elsewhere than before.
-    void on_own_address(base::TimePoint now);
+    // This node is seen at another address than before. A new port alone concerns only the paths in doubt: behind a
+    // symmetric NAT, each new peer sees one.
+    enum class AddressChange : std::uint8_t { port, ip };
+    void on_own_address(AddressChange change, base::TimePoint now);
+    // The peer is a neighbour, which is probed all the time; and an application has sent or received something.
+    void on_linked(const base::EndpointId& peer, base::TimePoint now);
+    void on_data(const base::EndpointId& peer, base::TimePoint now);
+    // What the last hole punch has told of both routers.
+    void on_routers(const base::EndpointId& peer, RouterPair routers);
+    [[nodiscard]] const PathSearch* search(const base::EndpointId& peer) const;
     // Addresses that may lead to a connected peer. Those that stand for a relay are of this node's own making.
     void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
                  PathEffects& out);
@@ -265,8 +272,7 @@ private:
         base::SocketAddr active;
         std::optional<base::TimePoint> doubted_at;  // The active one.
         std::optional<base::TimePoint> decide_at;
-        std::optional<base::TimePoint> seek_at;
-        base::Duration seek_wait{};
+        PathSearch search;
         base::TimePoint moved_at;
         base::Duration damping{};  // For so long after moved_at, a relay is not left for a better path.
         std::optional<OpenChallenge> open;
@@ -307,7 +313,10 @@ private:
     [[nodiscard]] bool is_better(const Path& path, const Path& than) const;
     [[nodiscard]] bool replaces(const Peer& peer, const Path& path, const Path& active, base::TimePoint now) const;
     [[nodiscard]] base::Duration patience(Peer& peer) const;
+    // peer_paths_search.cpp
+    void seek(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out);
     void ask_observers(base::TimePoint now, PathEffects& out);
+
     void schedule(const base::EndpointId& id, Peer& peer);
 
     PeerPathsConfig config_;

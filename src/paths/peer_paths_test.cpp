@@ -17,7 +17,7 @@ TEST_F(PeerPathsTest, WhileAllIsWellNothingIsSentAndNothingIsDue) {
 TEST_F(PeerPathsTest, BehindARelayABetterPathIsSoughtAtOnceAndThenMoreAndMoreSeldom) {
     connect(relay_);
     pass(0s);
-    EXPECT_EQ(take<SeekPaths>(), (std::vector{SeekPaths{kPeer, true}}));
+    EXPECT_EQ(take<SeekPaths>(), (std::vector{SeekPaths{kPeer, SearchEffort::light}}));
     EXPECT_EQ(answer(relay_), 1U);
     std::vector<base::Duration> waits;
     for (int i = 0; i < 12; ++i) {
@@ -69,7 +69,7 @@ TEST_F(PeerPathsTest, AQuietPathIsReplacedByOneThatAnswersAndOnlyIfItStaysSilent
     EXPECT_TRUE(take<UsePath>().empty()) << "a relay is no better";
     now_ += 10s;
     paths_.on_quiet(kPeer, now_, out_);
-    EXPECT_EQ(take<SeekPaths>(), (std::vector{SeekPaths{kPeer, false}})) << "a slow peer is not burdened";
+    EXPECT_EQ(take<SeekPaths>(), (std::vector{SeekPaths{kPeer, SearchEffort::none}})) << "a slow peer is not burdened";
     now_ += 40ms;
     EXPECT_EQ(answer(at(2)), kDoubtCopies) << "one datagram may be lost";
     pass(1s);

@@ -26,6 +26,7 @@ protected:
     void connect(const base::SocketAddr& remote, PeerPaths::Session session = 1) {
         paths_.on_connected(session, kPeer, wire::probe_keys(secret(), wire::ProbeSide::dialled), {{}, remote}, now_,
                             out_);
+        paths_.on_linked(kPeer, now_);
     }
     // What was wanted since it was last asked for.
     template <typename T>

@@ -121,7 +121,10 @@ void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
 
 void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {
     if (!unproven_.on_proven(ref, proof)) return;
-    if (Connection* connection = touch(ref)) connection->open_window();
+    Connection* connection = touch(ref);
+    if (connection == nullptr) return;
+    connection->open_window();
+    connection->meter.if_unused = TrafficClass::membership;
 }
 
 void Endpoint::Impl::fine(ConnectionRef ref, base::TimePoint now) {

@@ -182,6 +182,9 @@ public:
     [[nodiscard]] bool tells_address() const {
         return origin_ == Origin::incoming && purpose_ == Purpose::address_discovery;
     }
+    [[nodiscard]] const base::EndpointId& peer_id() const { return peer_; }
+    [[nodiscard]] Usage uncounted() const { return Usage{bytes_sent_, bytes_received_, 1} - meter.counted; }
+    TrafficMeter meter;
     // Incoming: the handshake has followed the client to another host.
     [[nodiscard]] bool has_moved() const { return has_moved_; }
     [[nodiscard]] const base::SocketAddr& remote() const { return remote_; }

@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -140,6 +141,13 @@ public:
     [[nodiscard]] std::vector<ConnectionRef> connections() const;
     [[nodiscard]] std::vector<ConnectionRef> connections_with(const base::EndpointId& peer) const;
     [[nodiscard]] const Counters& counters() const;
+
+    // The connection is being used for this (traffic.hpp). Call it for each use.
+    void note_use(ConnectionRef connection, TrafficClass use);
+    // The peers with which TrafficClass::data has gone through a relay since the last call.
+    [[nodiscard]] std::set<base::EndpointId> take_relayed_users();
+    // Since the endpoint was made. A connection is missing until it is used, or ends. Visits all connections.
+    [[nodiscard]] Traffic traffic() const;
     [[nodiscard]] const base::EndpointId& id() const;
 
 private:

@@ -53,6 +53,7 @@ base::Result<ConnectionRef> Endpoint::Impl::connect(const base::EndpointId& peer
     if (!made) return tl::unexpected(std::move(made.error()));
     ++shared_.counters.handshakes_started;
     Connection& connection = *(connections_[ref] = std::move(*made));
+    connection.meter.if_unused = purpose == Purpose::peer ? TrafficClass::membership : TrafficClass::paths;
     mark(ref, connection.dirty);
     return ref;
 }
@@ -260,6 +261,7 @@ void Endpoint::Impl::retire(ConnectionRef ref, base::TimePoint now) {
     deadlines_.set(ref, connection->armed, std::nullopt);
     Ending& ending = connection->ending();
     unproven_.on_closed(ref);
+    count_usage(*connection);
     if (ending.silent) {
         ++shared_.counters.dropped_malformed;
         return;
@@ -283,6 +285,7 @@ bool Endpoint::Impl::redial(Connection& connection, base::TimePoint now) {
     if (!made) return false;
     ++shared_.counters.dials_retried;
     Connection& next = *(connections_[connection.ref()] = std::move(*made));
+    next.meter = {connection.meter.used_for, connection.meter.if_unused, {.handshakes = 1}};
     next.adopt_streams(connection.take_streams());
     mark(next.ref(), next.dirty);
     return true;

@@ -5,6 +5,8 @@
 
 #include <map>
 #include <memory>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "base/token_bucket.hpp"
@@ -60,7 +62,13 @@ public:
     // Of the latest input.
     [[nodiscard]] base::TimePoint now() const { return now_; }
 
+    // endpoint_traffic.cpp
+    void note_use(ConnectionRef ref, TrafficClass use);
+    [[nodiscard]] std::set<base::EndpointId> take_relayed_users() { return std::exchange(relayed_users_, {}); }
+    [[nodiscard]] Traffic traffic() const;
+
 private:
+    void count_usage(Connection& connection);
     struct Answer {
         Destination destination;
         base::Bytes packet;
@@ -97,6 +105,8 @@ private:
 
     Shared shared_;
     std::uint64_t last_ref_ = 0;
+    Traffic traffic_;
+    std::set<base::EndpointId> relayed_users_;  // At most one for each connection.
     base::TimePoint now_{};
     bool shut_down_ = false;
     std::map<ConnectionRef, std::unique_ptr<Connection>> connections_;

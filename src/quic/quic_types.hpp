@@ -17,6 +17,7 @@
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
+#include "quic/traffic.hpp"
 
 struct gnutls_certificate_credentials_st;
 

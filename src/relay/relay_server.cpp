@@ -195,6 +195,7 @@ void RelayServer::forward(Client& from, const WebSocketMessage& message, const w
     mark_waiting(*to);
     ++counters_.frames_forwarded;
     counters_.bytes_forwarded += frame.size();
+    if (config_.owner != from.id && config_.owner != to->id) counters_.bytes_for_others += frame.size();
 }
 
 void RelayServer::note_recipient(Client& from, const Client& to) {

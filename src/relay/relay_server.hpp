@@ -69,7 +69,8 @@ struct RelayAccess {
 struct RelayServerConfig {
     std::vector<wire::RelayUrl> urls;  // By which clients know this relay. Without any, it speaks version 2 only.
     RelayAccess access;
-    std::size_t clients_max = 16384;  // All connections together.
+    std::size_t clients_max = 16384;        // All connections together.
+    std::optional<base::EndpointId> owner;  // The node that serves the relay, if one does.
     std::size_t greeting_max = 512;
     std::size_t same_key_max = 4;
     std::size_t queue_bytes_max = 512U * 1024U;
@@ -97,6 +98,7 @@ struct RelayServerCounters {
     std::uint64_t displaced = 0;
     std::uint64_t pauses = 0;
     std::uint64_t frames_in = 0, bytes_in = 0, frames_forwarded = 0, bytes_forwarded = 0;
+    std::uint64_t bytes_for_others = 0;  // Forwarded, and neither from the owner nor to it.
     std::uint64_t dropped_unknown = 0;
     std::uint64_t dropped_full = 0;
     std::uint64_t notices_dropped =

@@ -1,5 +1,6 @@
 #include "stack/caller.hpp"
 
+#include <algorithm>
 #include "stack/services.hpp"
 #include "stack/stack.hpp"
 #include "wire/names.hpp"
@@ -8,6 +9,11 @@ namespace grapevine::stack {
 
 std::string Caller::name() const {
     return mesh.empty() ? id.short_hex() : mesh + '.' + type + '.' + id.hex().substr(0, wire::kNameDigits);
+}
+
+bool Caller::is_among(const std::vector<std::string>& allowed) const {
+    const std::string hex = id.hex(), kind = mesh + '.' + type;
+    return std::ranges::any_of(allowed, [&](const auto& who) { return who == hex || who == kind || who == mesh; });
 }
 
 Caller caller_of(Stack& stack, const base::EndpointId& peer) {

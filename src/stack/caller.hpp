@@ -3,6 +3,7 @@
 // Who has sent a message or opened a stream, as its receiver is told.
 
 #include <string>
+#include <vector>
 
 #include "base/ids.hpp"
 
@@ -18,6 +19,8 @@ struct Caller {
     bool is_vouched = false;
     // "mesh.type.239dc9", or the beginning of the id.
     [[nodiscard]] std::string name() const;
+    // Whether an access rule with these entries lets it in: ids in hex, "mesh.type" or "mesh".
+    [[nodiscard]] bool is_among(const std::vector<std::string>& allowed) const;
 };
 
 // `stack` is a node of a mesh.

@@ -79,6 +79,13 @@ void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<He
 
 }  // namespace
 
+void note_trouble(const services::topics::LogTrouble& trouble, HealthBoard& board, base::TimePoint now) {
+    if (trouble.text.empty())
+        board.clear(HealthCode::event_log, trouble.subject);
+    else
+        board.raise(HealthCode::event_log, trouble.subject, trouble.text, now);
+}
+
 void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     if (looked_at_ && now - *looked_at_ < kLookEvery) return;
     looked_at_ = now;
@@ -88,6 +95,7 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     judge_reach(stack, board, now);
     judge_fabric(stack, board, now);
     reach_.check(stack, board, now);
+    upkeep_.check(stack, board, now);
     if (stack.has_neighbor()) {
         join_state_ = JoinState::joined;
         had_neighbor_ = true;

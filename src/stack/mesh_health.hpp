@@ -25,8 +25,10 @@
 #include <string_view>
 
 #include "base/time.hpp"
+#include "services/topics/topic_types.hpp"
 #include "stack/reach_health.hpp"
 #include "stack/stack.hpp"
+#include "stack/upkeep_health.hpp"
 #include "telemetry/health.hpp"
 
 namespace grapevine::stack {
@@ -37,6 +39,9 @@ enum class JoinState : std::uint8_t {
     first,
     alone,
 };
+
+// Raises or clears the issue event_log.
+void note_trouble(const services::topics::LogTrouble& trouble, telemetry::HealthBoard& board, base::TimePoint now);
 
 class MeshHealth {
 public:
@@ -66,6 +71,7 @@ private:
     void judge_seeds(const std::vector<SeedRow>& seeds, telemetry::HealthBoard& board, base::TimePoint now) const;
 
     ReachHealth reach_;
+    UpkeepHealth upkeep_;
     JoinState join_state_ = JoinState::joining;
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;

@@ -26,6 +26,7 @@ std::string why_relayed(const Obstacle& obstacle) {
         case ObstacleKind::no_udp:
             return "this node reaches nobody directly, so its network blocks UDP, or those of all its "
                    "peers do";
+        case ObstacleKind::idle: return "no data flows between the two, so no direct path is sought";
         case ObstacleKind::other_program:
             return "the other side does not look for a direct path, as other programs and old releases";
         case ObstacleKind::random_ports:
@@ -38,7 +39,8 @@ std::string why_relayed(const Obstacle& obstacle) {
         case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default:
-            return "a NAT or a firewall drops UDP between the two, and `grapevine netcheck` on both may tell which; " +
+            return "the search for a direct path goes on; so far a NAT or a firewall drops its probes, and `grapevine "
+                   "netcheck` on both may tell which; " +
                    no_answer_from(obstacle.tried);
     }
 }
@@ -46,10 +48,10 @@ std::string why_relayed(const Obstacle& obstacle) {
 }  // namespace
 
 std::string_view name(ObstacleKind kind) {
-    static constexpr std::array<std::string_view, 17> kNames{
-        "none",         "no_relay",      "silent",        "no_udp",     "other_program", "random_ports",
-        "guessing",     "not_guessed",   "closed",        "poor",       "narrow",        "filtered",
-        "relay_silent", "other_version", "other_network", "too_narrow", "fell_silent"};
+    static constexpr std::array<std::string_view, 18> kNames{
+        "none",         "no_relay",     "silent",        "no_udp",        "idle",       "other_program",
+        "random_ports", "guessing",     "not_guessed",   "closed",        "poor",       "narrow",
+        "filtered",     "relay_silent", "other_version", "other_network", "too_narrow", "fell_silent"};
     const auto index = static_cast<std::size_t>(kind);
     return index < kNames.size() ? kNames[index] : "unknown";
 }

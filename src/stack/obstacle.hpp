@@ -21,6 +21,7 @@ enum class ObstacleKind : std::uint8_t {
     silent,    // Any other cause.
     // It is reached through a relay only:
     no_udp,         // Nobody reaches this node directly.
+    idle,           // No data has flowed, so no direct path was sought.
     other_program,  // The peer does not take part in the search for a direct path.
     random_ports,   // Both routers draw another random port for each peer.
     guessing,       // One of them does. The port is being guessed.

@@ -25,7 +25,7 @@ TEST(Obstacle, EachReasonForARelayHasItsOwnWords) {
         EXPECT_TRUE(text.starts_with("only a relay leads there: ")) << text;
         texts.insert(text);
     }
-    EXPECT_EQ(texts.size(), 6U);
+    EXPECT_EQ(texts.size(), 7U);
 }
 
 }  // namespace

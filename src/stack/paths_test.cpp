@@ -67,6 +67,12 @@ protected:
         return !path_between(from, to).empty() && path_between(from, to).find("relay") == std::string::npos;
     }
 
+    [[nodiscard]] bool become_direct_with_traffic(base::Duration limit) {
+        for (const base::TimePoint end = cluster_.now() + limit; cluster_.now() < end; cluster_.run_for(200ms))
+            if (ping(a_, b_) && is_direct(a_, b_) && is_direct(b_, a_)) return true;
+        return false;
+    }
+
     bool has_relay_ = true;
     TestCluster cluster_;
     std::size_t gateway_ = 0, a_ = 0, b_ = 0;
@@ -115,10 +121,10 @@ protected:
 TEST_P(GuessedPorts, LeadThroughARouterThatDrawsThem) {
     build(GetParam().first, GetParam().second);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({gateway_, a_, b_}); }, 10s));
-    ASSERT_TRUE(ping(a_, b_));
-    ASSERT_TRUE(cluster_.run_until([&] { return is_direct(a_, b_) && is_direct(b_, a_); }, 10s))
-        << path_between(a_, b_) << ", " << path_between(b_, a_) << ", " << name(obstacle(a_, b_).kind) << ", "
-        << ports_asked();
+    cluster_.run_for(60s);
+    EXPECT_EQ(ports_asked(), 0U) << "nothing is guessed for an idle pair";
+    ASSERT_TRUE(become_direct_with_traffic(10s)) << path_between(a_, b_) << ", " << path_between(b_, a_) << ", "
+                                                 << name(obstacle(a_, b_).kind) << ", " << ports_asked();
     cluster_.run_for(10s);
     const std::size_t hard = GetParam().first.mapping == paths::kSymmetric.mapping ? a_ : b_;
     EXPECT_EQ(cluster_.stack(hard).side_ports().size(), 1U) << "all but the one that was hit are closed";
@@ -156,8 +162,7 @@ TEST_F(PathsTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({gateway_, a_, b_}); }, 10s));
     cluster_.run_for(10min);
     EXPECT_EQ(cluster_.stack(a_).node().observed().mapping(), paths::NatMapping::random) << "both know why";
-    EXPECT_EQ(cluster_.stack(a_).why(cluster_.stack(b_).id().hex(), cluster_.now()).guess->state,
-              paths::GuessState::hopeless);
+    EXPECT_FALSE(become_direct_with_traffic(20s));
     EXPECT_EQ(ports_asked(), 0U);
     EXPECT_EQ(obstacle(a_, b_).kind, ObstacleKind::random_ports);
     EXPECT_EQ(obstacle(b_, a_).kind, ObstacleKind::random_ports);
@@ -169,7 +174,7 @@ TEST_F(PathsTest, OfTwoRoutersThatDrawPortsNoneIsGuessed) {
 
 TEST_F(PathsTest, APeerThatRestartsIsReachedByThePortThatWasGuessed) {
     build(paths::kPortRestricted, paths::kSymmetric);
-    ASSERT_TRUE(cluster_.run_until([&] { return is_direct(a_, b_) && is_direct(b_, a_); }, 20s));
+    ASSERT_TRUE(become_direct_with_traffic(20s));
     const auto guessed = cluster_.stack(b_).side_ports();
     cluster_.restart(a_, {gateway_});
     cluster_.use_relay(a_, kRelay);

@@ -172,7 +172,7 @@ base::Result<quic::ConnectionRef> Stack::connect(const wire::EndpointAddr& peer,
     impl_->drive(now, [&] { impl_->node_.learn_address(peer, paths::AddressSource::ticket); });
     auto connection = impl_->endpoint_.connect(peer.id, impl_->paths_to(peer.id), alpn, now);
     if (connection) impl_->app_.try_emplace(*connection, impl_->ledger_, telemetry::Kind::app_connection);
-    if (connection) impl_->note_dial(*connection, peer.id, alpn, now);
+    if (connection) impl_->note_dial(*connection, peer.id, alpn, quic::TrafficClass::data, now);
     return connection;
 }
 
@@ -182,6 +182,7 @@ base::Result<quic::StreamRef> Stack::open_stream(quic::ConnectionRef connection,
 
 base::Result<std::size_t> Stack::write(quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data,
                                        bool fin) {
+    impl_->endpoint_.note_use(connection, quic::TrafficClass::data);
     return impl_->endpoint_.write(connection, stream, data, fin);
 }
 
@@ -202,6 +203,7 @@ void Stack::stop_sending(quic::ConnectionRef connection, quic::StreamRef stream,
 }
 
 base::Status Stack::send_datagram(quic::ConnectionRef connection, base::ByteView data) {
+    impl_->endpoint_.note_use(connection, quic::TrafficClass::data);
     return impl_->endpoint_.send_datagram(connection, data);
 }
 
@@ -258,6 +260,18 @@ Why Stack::why(std::string_view name, base::TimePoint now) const {
 
 std::vector<base::EndpointId> Stack::cut_off(base::TimePoint now) const {
     return impl_->cut_off(now);
+}
+
+quic::Traffic Stack::traffic() const {
+    return impl_->traffic();
+}
+
+std::uint64_t Stack::member_changes() const {
+    return impl_->member_changes_;
+}
+
+UdpState Stack::udp() const {
+    return impl_->udp();
 }
 
 std::vector<NamedCounter> Stack::named_counters() const {

@@ -147,6 +147,10 @@ public:
     [[nodiscard]] const base::EndpointId& id() const;
     // Own id and current direct addresses: what a ticket holds.
     [[nodiscard]] wire::EndpointAddr addr() const;
+    // What this node has spent so far, by purpose; and how often a member has come or gone.
+    [[nodiscard]] quic::Traffic traffic() const;
+    [[nodiscard]] std::uint64_t member_changes() const;
+    [[nodiscard]] UdpState udp() const;
     [[nodiscard]] std::vector<NamedCounter> named_counters() const;
     // The counters as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;

@@ -121,6 +121,17 @@ std::vector<NamedCounter> counters_of(const paths::BirthdayTraversalCounters& c)
     };
 }
 
+std::vector<NamedCounter> counters_of(const quic::Traffic& traffic) {
+    std::vector<NamedCounter> all;
+    for (std::size_t i = 0; i < traffic.classes.size(); ++i) {
+        const std::string purpose(quic::kTrafficClassNames[i]);
+        all.push_back({"traffic.sent." + purpose, traffic.classes[i].bytes_sent});
+        all.push_back({"traffic.received." + purpose, traffic.classes[i].bytes_received});
+        all.push_back({"traffic.handshakes." + purpose, traffic.classes[i].handshakes});
+    }
+    return all;
+}
+
 void add_load(std::vector<telemetry::Metric>& all, const wire::Load& load) {
     namespace metrics = telemetry::metrics;
     const auto cores = [](std::uint32_t millicores) { return static_cast<double>(millicores) / 1000; };
@@ -151,6 +162,12 @@ std::vector<telemetry::Metric> Stack::Impl::metrics(base::TimePoint now) const {
     return all;
 }
 
+quic::Traffic Stack::Impl::traffic() const {
+    quic::Traffic all = endpoint_.traffic();
+    all.add(quic::TrafficClass::paths, probe_usage_);
+    return all;
+}
+
 std::vector<NamedCounter> Stack::Impl::named_counters() const {
     std::vector<NamedCounter> counters;
     const auto add = [&](std::vector<NamedCounter> more) {
@@ -158,6 +175,7 @@ std::vector<NamedCounter> Stack::Impl::named_counters() const {
     };
     add(counters_of(endpoint_.counters()));
     add({{"quic.handshakes_untold", connection_spans_.refused_untold()}});
+    add(counters_of(traffic()));
     add(counters_of(links_.counters()));
     add(counters_of(peer_paths_.counters()));
     add({{"paths.dropped_full", probes_dropped_}, {"app.dropped_connections", app_dropped_}});

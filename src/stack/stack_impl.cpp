@@ -124,6 +124,7 @@ void Stack::Impl::send(node::SendMessage& message) {
     for (const base::EndpointId& peer : message.to) {
         auto span = transport::frame_sent(config_.recorder, peer, message.message);
         links_.send(peer, message.topic, *frame, now_, wants_.links);
+        note_gossip(peer, message.topic, message.message);
         if (span) config_.recorder->end(std::move(span));
     }
 }
@@ -168,6 +169,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
 // What the application reads of the node.
 void Stack::Impl::report(node::Event& event) {
     const auto* changed = std::get_if<DirectoryChanged>(&event);
+    if (changed != nullptr && changed->change != EntryChange::updated) ++member_changes_;
     const bool is_known = changed != nullptr && changed->change <= EntryChange::updated;
     if (is_known && endpoint_.is_dialling(changed->id))
         endpoint_.add_candidates(changed->id, node_.candidates(changed->id, now_), now_);
@@ -179,12 +181,17 @@ void Stack::Impl::carry_out(transport::LinkEffects& effects) {
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](transport::GossipReceived& e) {
+                           note_gossip(e.from, e.topic, e.message);
                            within(transport::frame_received(config_.recorder, e.from, e.message),
                                   [&] { node_.on_gossip(e.from, e.topic, std::move(e.message), now_); });
                            links_.review(e.from);
+                           note_link(e.from);
                        },
-                       [&](transport::LinkDialled& e) { note_dial(e.connection, e.peer, wire::kGossipAlpn, now_); },
+                       [&](transport::LinkDialled& e) {
+                           note_dial(e.connection, e.peer, wire::kGossipAlpn, quic::TrafficClass::membership, now_);
+                       },
                        [&](transport::LinkUp& e) {
+                           note_link(e.peer);
                            const auto connection = links_.current(e.peer);
                            const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt;
                            const bool dialled = stats && stats->origin == quic::Origin::outgoing;
@@ -203,25 +210,26 @@ void Stack::Impl::carry_out(transport::LinkEffects& effects) {
 
 void Stack::Impl::carry_out(transport::SessionEffects& effects) {
     for (auto& effect : effects)
-        std::visit(Overloaded{
-                       [&](transport::FrameCame& e) { node_.on_frame(e.from, e.exchange, std::move(e.frame), now_); },
-                       [&](transport::ExchangeOver& e) { node_.on_exchange_over(e.peer, e.exchange, e.error, now_); },
-                       [&](transport::SessionDialled& e) { note_dial(e.connection, e.peer, wire::kMeshAlpn, now_); },
-                       [&](transport::SessionBegan& e) { node_.on_session_began(e.peer, now_); },
-                       [&](transport::SessionDenied& e) { services_->admission.on_denied(e.peer, e.why, now_); },
-                       [&](transport::RefusedByPeer& e) { node_.on_refused(e.peer, e.refusal, now_); },
-                       [&](transport::SessionUp& e) { streams_->on_session_up(e, now_); },
-                       [&](transport::SessionDown& e) {
-                           peer_history_.no_session(e.peer, e.end, e.error, now_);
-                           streams_->on_session_down(e, now_);
-                       },
-                       [&](transport::SessionParked& e) { streams_->on_session_parked(e.connection, now_); },
-                       [&](transport::SessionEnded& e) {
-                           streams_->on_session_ended(e.connection, now_);
-                           if (e.standing) node_.on_session_ended(e.peer, *e.standing, now_);
-                       },
-                   },
-                   effect);
+        std::visit(
+            Overloaded{
+                [&](transport::FrameCame& e) { node_.on_frame(e.from, e.exchange, std::move(e.frame), now_); },
+                [&](transport::ExchangeOver& e) { node_.on_exchange_over(e.peer, e.exchange, e.error, now_); },
+                [&](transport::SessionDialled& e) { note_dial(e.connection, e.peer, wire::kMeshAlpn, e.use, now_); },
+                [&](transport::SessionBegan& e) { node_.on_session_began(e.peer, now_); },
+                [&](transport::SessionDenied& e) { services_->admission.on_denied(e.peer, e.why, now_); },
+                [&](transport::RefusedByPeer& e) { node_.on_refused(e.peer, e.refusal, now_); },
+                [&](transport::SessionUp& e) { streams_->on_session_up(e, now_); },
+                [&](transport::SessionDown& e) {
+                    peer_history_.no_session(e.peer, e.end, e.error, now_);
+                    streams_->on_session_down(e, now_);
+                },
+                [&](transport::SessionParked& e) { streams_->on_session_parked(e.connection, now_); },
+                [&](transport::SessionEnded& e) {
+                    streams_->on_session_ended(e.connection, now_);
+                    if (e.standing) node_.on_session_ended(e.peer, *e.standing, now_);
+                },
+            },
+            effect);
 }
 
 // A connection that this side dialled goes on from another address by itself, but only once it has something to send;
@@ -237,6 +245,7 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
         node_.forget_observers();  // Who sees this node now says so when its path is verified.
         peer_paths_.on_network_changed(now, wants_.paths);
         guessing_.on_network_changed();
+        discovery_.rounds = 0;
     }
     if (gone.empty()) return run();
     for (const auto& peer : node_.monitored())
@@ -261,6 +270,8 @@ void Stack::Impl::pump(base::TimePoint now) {
         emit(std::move(*flow));
     while (streams_ && streams_->write_more(now))
         run();
+    for (const base::EndpointId& peer : endpoint_.take_relayed_users())
+        peer_paths_.on_data(peer, now);
 }
 
 // What a connection's coming and going leads to belongs to its span.
@@ -320,7 +331,9 @@ void Stack::Impl::on_event(quic::Event& event) {
             event);
         return;
     }
-    if (app_.contains(connection)) events_.push_back(std::move(event));
+    if (!app_.contains(connection)) return;
+    endpoint_.note_use(connection, quic::TrafficClass::data);
+    events_.push_back(std::move(event));
 }
 
 void Stack::Impl::emit(Event event) {
@@ -329,19 +342,13 @@ void Stack::Impl::emit(Event event) {
     events_.push_back(std::move(event));
 }
 
-void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
-                            base::TimePoint now) {
-    connection_spans_.dialled(connection, peer, alpn);
-    const base::Duration wait = node_.is_member(peer) ? introduce_after(peer) : kLookAgainAfter;
-    unanswered_.try_emplace(peer, Dial{{now, wait}, 2 * wait});
-    peer_history_.dialled(connection, peer, alpn, node_.candidates(peer, now), now);
-}
-
 void Stack::Impl::on_connected(const quic::Connected& event) {
     unanswered_.erase(event.peer);
     if (endpoint_.is_dialling(event.peer)) endpoint_.add_candidates(event.peer, {event.remote}, now_);
     follow_paths(event);
     peer_history_.on_connected(event, now_);
+    if (event.alpn == wire::kGossipAlpn && node_.is_member(event.peer))
+        endpoint_.note_use(event.connection, quic::TrafficClass::membership);
     if (event.alpn == wire::kGossipAlpn) return links_.on_connected(event, now_, wants_.links);
     if (event.alpn == wire::kMeshAlpn && sessions_) return sessions_->on_connected(event, now_, wants_.sessions);
     if (!app_.contains(event.connection)) {
@@ -354,6 +361,7 @@ void Stack::Impl::on_connected(const quic::Connected& event) {
         app_.try_emplace(event.connection, ledger_, telemetry::Kind::app_connection);
     }
     endpoint_.prove(event.connection, quic::Proof::application);
+    endpoint_.note_use(event.connection, quic::TrafficClass::data);
     events_.push_back(AppEvent{event});
 }
 

@@ -71,7 +71,11 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Tells spans, history and hole punching that a dial has begun.
     void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
-                   base::TimePoint now);
+                   quic::TrafficClass use, base::TimePoint now);
+    // Attribute the gossip link to a peer, and tell the paths what it is used for.
+    void note_link(const base::EndpointId& peer);
+    void note_gossip(const base::EndpointId& peer, const base::TopicId& topic, const wire::TopicMessage& message);
+    [[nodiscard]] quic::Traffic traffic() const;
     // stack_leaving.cpp
     void leave(base::TimePoint now);
     void note_in_hand(base::TimePoint now);
@@ -95,10 +99,12 @@ public:
     // stack_discovery.cpp
     [[nodiscard]] bool is_seen_by_peer() const;
     void ask_relay();
+    [[nodiscard]] UdpState udp() const;
     [[nodiscard]] bool on_discovery_event(const quic::Event& event);
     void take_discovered();
-    [[nodiscard]] std::vector<wire::ProbeKeys> app_keys(const base::EndpointId& peer) const;
+    [[nodiscard]] std::vector<wire::ProbeKeys> keys_with(const base::EndpointId& peer) const;
     void offer_addresses(const base::EndpointId& peer);
+    void classify_router();
     void on_address_offer(const base::SocketAddr& from, base::ByteView datagram);
     // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
     void check_leaks(base::TimePoint now);
@@ -132,14 +138,21 @@ public:
         std::vector<base::SocketAddr> relay;
         std::optional<quic::ConnectionRef> connection;
         std::optional<base::TimePoint> asked_at;
+        UdpState udp = UdpState::unknown;
+        bool is_answered = false;                       // On `connection`.
+        std::uint32_t rounds = 0;                       // Since the relay connected, or the network changed.
+        std::optional<base::SocketAddr> classified_at;  // The public IP address for which witnesses were asked.
     };
     Discovery discovery_;
+    std::optional<base::SocketAddr> outer_ip_;  // As the paths were told last.
     paths::BirthdayTraversal guessing_;
     std::vector<paths::SendProbe> probes_;  // Until the next flush.
     std::uint64_t probes_dropped_ = 0;      // Beyond what may wait.
+    quic::Usage probe_usage_;
     struct Dial {
         base::Timeout timeout;  // Then others are asked for help.
         base::Duration wait;    // Until they are asked again.
+        std::size_t introducers_max = 0;
         bool was_helped = false;
     };
     std::map<base::EndpointId, Dial> unanswered_;
@@ -154,6 +167,7 @@ public:
     std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
     std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
     std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.
+    std::uint64_t member_changes_ = 0;
     telemetry::LeakLimits leak_limits_;
     DuplicateKeySilence silence_;
     std::deque<Event> events_;
@@ -177,6 +191,7 @@ private:
     void help_unanswered();
     void try_harder(const base::EndpointId& peer);
     void seek_paths(const paths::SeekPaths& seek);
+    void punch(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh);
     [[nodiscard]] std::optional<base::SocketAddr> open_fresh_port(const base::EndpointId& peer);
     void on_fresh_port(const base::EndpointId& peer, const base::SocketAddr& theirs);
     void let_in(const node::OpenNats& waiting);

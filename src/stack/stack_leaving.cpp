@@ -36,6 +36,8 @@ void Stack::Impl::say_goodbye(base::TimePoint now) {
 std::optional<base::TimePoint> Stack::Impl::leave_deadline() const {
     if (left_) return std::nullopt;
     if (!goodbye_at_) return goodbye_deadline();
+    if (sessions_ && !sessions_->has_greeted() && links_.peers() == 0 && app_.empty())
+        return goodbye_at_;  // To nobody.
     const base::TimePoint said = *goodbye_at_ + (links_.is_draining() ? kLeaveMax : kLeaveMin);
     return std::min(said, *leaving_since_ + kLeaveTotalMax);
 }

@@ -21,7 +21,10 @@ constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The d
 }  // namespace
 
 void Stack::Impl::follow_paths(const quic::Connected& event) {
-    if (paths::is_relayed(event.remote)) endpoint_.set_own_addresses(node_.observed().to_punch(), now_);
+    if (paths::is_relayed(event.remote))
+        endpoint_.set_own_addresses(node_.observed().to_punch(), now_);
+    else if (!paths::is_private(event.remote))
+        discovery_.udp = UdpState::works;
     const auto secret = endpoint_.exported_secret(event.connection);
     const auto stats = endpoint_.stats(event.connection);
     if (!secret || !stats) return;  // Announced with its early data: it stays on the way by which it came.
@@ -74,12 +77,21 @@ void Stack::Impl::carry_out(paths::PathEffects& effects) {
 
 void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
     peer_paths_.suggest(seek.peer, node_.candidates(seek.peer, now_), now_, wants_.paths);
-    if (!seek.arranged) return;
+    if (seek.effort == paths::SearchEffort::none) return;
     offer_addresses(seek.peer);
+    if (seek.is_repeated) classify_router();
     guessing_.on_outer_ip(node_.observed().outer_ip());
-    guessing_.on_punch(seek.peer, now_);
+    const bool is_thorough = seek.effort == paths::SearchEffort::thorough;
+    if (is_thorough) guessing_.on_punch(seek.peer, now_);
+    // Without a session, the offer of addresses is all: a light search is not worth a handshake.
+    if (!sessions_ || !(is_thorough || sessions_->has_session(seek.peer))) return;
     const bool offers_fresh = seek.is_repeated && endpoint_.id() < seek.peer;
-    node_.seek_paths(seek.peer, now_, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
+    punch(seek.peer, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
+}
+
+// A node of another mesh takes requests only on a session that this node has dialled.
+void Stack::Impl::punch(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh) {
+    node_.seek_paths(peer, node_.is_member(peer) ? node::SessionChoice::any : node::SessionChoice::dial, now_, fresh);
 }
 
 // As this node's router will show it, if it keeps the number. What is known of its mapping says nothing here: a Linux
@@ -102,7 +114,7 @@ void Stack::Impl::on_fresh_port(const base::EndpointId& peer, const base::Socket
     } else if (const auto fresh = open_fresh_port(peer)) {
         route.local.port = fresh->port;
         peer_paths_.open_first_router(route, now_, wants_.paths);
-        node_.seek_paths(peer, now_, fresh);
+        punch(peer, fresh);
     }
 }
 
@@ -114,20 +126,28 @@ void Stack::Impl::note_seen(const base::EndpointId& by, const base::SocketAddr& 
     guessing_.on_outer_ip(observed.outer_ip());
     if (observed.mapping() != mapping) guessing_.on_mapping(observed.mapping(), now_, wants_.guesses);
     if (observed.to_announce() == before) return;
-    peer_paths_.on_own_address(now_);
+    using enum paths::PeerPaths::AddressChange;
+    peer_paths_.on_own_address(std::exchange(outer_ip_, observed.outer_ip()) == observed.outer_ip() ? port : ip, now_);
     endpoint_.set_own_addresses(observed.to_punch(), now_);
 }
 
 void Stack::Impl::send_probe(paths::SendProbe probe) {
-    if (probes_.size() < kProbesWaitingMax)
-        probes_.push_back(std::move(probe));
-    else
+    if (probes_.size() >= kProbesWaitingMax) {
         ++probes_dropped_;
+        return;
+    }
+    probe_usage_.bytes_sent += probe.datagram.size();
+    probes_.push_back(std::move(probe));
 }
 
 void Stack::Impl::on_path_changed(const paths::PathChanged& changed) {
     peer_history_.path_changed(changed, node_.relay_addrs().text(changed.to), now_);
     if (!paths::is_relayed(changed.to)) guessing_.on_direct(changed.peer);
+    if (paths::is_relayed(changed.to))
+        discovery_.udp = UdpState::unknown;
+    else if (!paths::is_private(changed.to))
+        discovery_.udp = UdpState::works;
+    if (changed.cause == paths::PathCause::lost) discovery_.rounds = 0;
     guessing_.review([this](const auto& peer, auto port) { return peer_paths_.uses_port(peer, port); }, now_);
 }
 
@@ -139,7 +159,7 @@ void Stack::Impl::carry_out(paths::GuessEffects& effects) {
                        [&](paths::SendProbe& e) { send_probe(std::move(e)); },
                        [&](paths::AskPeer& e) { peer_paths_.ask_active(e.peer, now_, wants_.paths); },
                        [&](paths::FindWitness& e) { find_witness(e.peer); },
-                       [&](paths::OfferGuessing& e) { node_.seek_paths(e.peer, now_); },
+                       [&](paths::OfferGuessing& e) { punch(e.peer, std::nullopt); },
                        [&](paths::SidePortClosed& e) { peer_paths_.on_port_closed(e.peer, e.port); },
                    },
                    effect);
@@ -148,6 +168,8 @@ void Stack::Impl::carry_out(paths::GuessEffects& effects) {
 void Stack::Impl::find_witness(const base::EndpointId& peer) {
     const paths::NatMapping own = node_.observed().mapping();
     if (own == paths::NatMapping::counted || direct_address(peer)) return;
+    const paths::PathSearch* search = peer_paths_.search(peer);
+    if (search == nullptr || search->routers() == paths::RouterPair::both_symmetric) return;
     if (own == paths::NatMapping::unknown) node_.locate(endpoint_.id(), now_);
     node_.locate(peer, now_);
     const std::string* mesh = services_ && !node_.is_member(peer) ? services_->admission.mesh_of(peer) : nullptr;
@@ -200,6 +222,36 @@ void Stack::Impl::carry(const node::WasLocated& located) {
         send_probe({{{}, *other}, *challenge});
 }
 
+void Stack::Impl::note_link(const base::EndpointId& peer) {
+    const auto connection = node_.is_neighbor(peer) ? links_.current(peer) : std::nullopt;
+    if (!connection) return;
+    endpoint_.note_use(*connection, quic::TrafficClass::membership);
+    peer_paths_.on_linked(peer, now_);
+}
+
+void Stack::Impl::note_gossip(const base::EndpointId& peer, const base::TopicId& topic,
+                              const wire::TopicMessage& message) {
+    if (!std::holds_alternative<wire::BroadcastMessage>(message) || !node_.is_application_topic(topic) ||
+        !node_.is_neighbor(peer))
+        return;
+    if (const auto connection = links_.current(peer)) endpoint_.note_use(*connection, quic::TrafficClass::data);
+}
+
+// A dial that is itself part of a hole punch gets one introducer, and none if the peer is connected. So the dials that
+// follow from one form a chain with an end, and not a tree.
+void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
+                            quic::TrafficClass use, base::TimePoint now) {
+    connection_spans_.dialled(connection, peer, alpn);
+    endpoint_.note_use(connection, use);
+    const std::vector<base::SocketAddr> candidates = node_.candidates(peer, now);
+    base::Duration wait = node_.is_member(peer) ? introduce_after(peer) : kLookAgainAfter;
+    if (std::ranges::any_of(candidates, paths::is_relayed)) wait = std::max(wait, kLookAgainAfter);
+    std::size_t introducers = node::kIntroducersMax;
+    if (use == quic::TrafficClass::paths) introducers = peer_paths_.active(peer) ? 0 : 1;
+    unanswered_.try_emplace(peer, Dial{{now, wait}, 2 * wait, introducers});
+    peer_history_.dialled(connection, peer, alpn, candidates, now);
+}
+
 // An introduction takes further dials. If those that are merely slow asked for one, too, each dial on a slow link would
 // cause two more. So wait for two round trips: of the link to the peer, else of the fastest one that this node has.
 base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const {
@@ -220,9 +272,9 @@ void Stack::Impl::help_unanswered() {
         const bool is_dialled = endpoint_.is_dialling(peer);
         const bool is_member = node_.is_member(peer);
         if (is_dialled && !std::exchange(dial.was_helped, true)) try_harder(peer);
-        if (is_dialled && is_member) node_.introduce_to(peer, now_);
+        if (is_dialled && is_member) node_.introduce_to(peer, dial.introducers_max, now_);
         if (is_dialled && !is_member && look_again(peer)) {
-            dial = {{now_, dial.wait}, 2 * dial.wait, true};
+            dial = {{now_, dial.wait}, 2 * dial.wait, dial.introducers_max, true};
             ++it;
         } else {
             it = unanswered_.erase(it);
@@ -273,7 +325,7 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     const bool is_near = peer_paths_.active(waiting.who) || endpoint_.is_dialling(waiting.who);
     if (is_near || !node_.is_member(waiting.who)) return;
     peer_history_.dials_in_vain(waiting.who, now_);
-    if (!lets_in) node_.seek_paths(waiting.who, now_);
+    if (!lets_in) node_.dial_back(waiting, now_);
 }
 
 // Where to dial a peer: by the path that is in use, if it is connected. It may be the only one, and nobody else may
@@ -298,6 +350,7 @@ quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::Sock
 void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
     const paths::PortUse use = guessing_.use_of(from.local.port);
     const auto peer = peer_paths_.on_datagram(from, probe, now_, wants_.paths, use);
+    if (peer) probe_usage_.bytes_received += probe.size();
     if (peer) guessing_.on_answered(*peer, peer_paths_.proven_at(*peer), now_);
     if (peer && use == paths::PortUse::side) guessing_.on_hit(*peer, from.local.port, from.remote, wants_.guesses);
 }

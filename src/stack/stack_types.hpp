@@ -96,6 +96,13 @@ auto* report_in(AnyEvent& event) {
     return report == nullptr ? nullptr : std::get_if<T>(report);
 }
 
+// Whether UDP leads out of this node's network, by the newest evidence.
+enum class UdpState : std::uint8_t {
+    unknown,
+    works,    // A peer is reached directly, or the relay has answered the last request for this node's address.
+    blocked,  // Neither, though the relay was asked. It may also be the relay's side that blocks.
+};
+
 // One gossip neighbour.
 struct NeighborRow {
     base::EndpointId id;

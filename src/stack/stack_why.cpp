@@ -51,8 +51,11 @@ bool is_unanswered(const TriedAddress& tried, base::TimePoint now) {
 std::vector<std::string> unanswered(const Why& why, const paths::RelayAddrs& relays, base::TimePoint now) {
     std::vector<std::string> texts;
     if (!why.history) return texts;
+    base::TimePoint since = now - kTriedLately;  // A connection supersedes the failures before it.
+    for (const HistoryEvent& event : why.history->events)
+        if (event.kind == HistoryKind::connected) since = std::max(since, event.last);
     for (const TriedAddress& tried : why.history->tried)
-        if (now - tried.at <= kTriedLately && is_unanswered(tried, now)) texts.push_back(relays.text(tried.addr));
+        if (tried.at >= since && is_unanswered(tried, now)) texts.push_back(relays.text(tried.addr));
     return texts;
 }
 
@@ -236,6 +239,9 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     if (!paths::is_relayed(*active)) return {};
     if (peer_paths_.is_damped(id, now)) return {ObstacleKind::poor, {}};
     if (node_.observed().all().empty()) return {ObstacleKind::no_udp, {}};
+    const paths::PathSearch& search = *peer_paths_.search(id);
+    if (search.routers() == paths::RouterPair::both_symmetric) return {ObstacleKind::random_ports, {}};
+    if (search.searches() == 0 && !search.due()) return {ObstacleKind::idle, {}};
     if (!peer_paths_.speaks(id)) return {ObstacleKind::other_program, {}};
     if (why.guess && why.guess->state == paths::GuessState::hopeless) return {ObstacleKind::random_ports, {}};
     if (why.guess && why.guess->state == paths::GuessState::running) return {ObstacleKind::guessing, {}};
@@ -246,7 +252,8 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
                                      const auto in_use = peer_paths_.active(neighbor);
                                      return in_use && paths::is_relayed(*in_use);
                                  });
-    if (are_all_relayed) return {ObstacleKind::no_udp, {}};
+    if (are_all_relayed && udp() != UdpState::works) return {ObstacleKind::no_udp, {}};
+    if (!search.due()) return {ObstacleKind::idle, {}};
     Obstacle closed{ObstacleKind::closed, {}};
     for (const WhyPath& path : why.paths)
         if (path.row.asked_at && !path.row.answered_at && !path.is_predicted) closed.tried.push_back(path.remote_text);

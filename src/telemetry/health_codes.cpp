@@ -27,6 +27,8 @@ std::string_view name(HealthCode code) {
         case HealthCode::no_issuer: return "no_issuer";
         case HealthCode::issuer_expires_soon: return "issuer_expires_soon";
         case HealthCode::strangers: return "strangers";
+        case HealthCode::upkeep_high: return "upkeep_high";
+        case HealthCode::peer_demanding: return "peer_demanding";
         case HealthCode::relay_unreachable: return "relay_unreachable";
         case HealthCode::certificate_expiring: return "certificate_expiring";
         case HealthCode::event_log: return "event_log";

@@ -38,6 +38,8 @@ enum class HealthCode : std::uint8_t {
     no_issuer,             // Of its closed mesh: tickets are not renewed.
     issuer_expires_soon,   // This node's certificate.
     strangers,             // It turns many of them away.
+    upkeep_high,           // It spends far more on membership and paths than its mesh explains.
+    peer_demanding,        // Subject: the id of a peer that asks for help with hole punching without end.
     relay_unreachable,     // Subject: the relay's URL.
     certificate_expiring,  // Subject: the URL of the relay that shows it; none for a server's own.
     overloaded,            // Its probes go out late.

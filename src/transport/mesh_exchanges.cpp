@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/overloaded.hpp"
 #include "transport/mesh_sessions.hpp"
 
 namespace grapevine::transport {
@@ -11,6 +12,24 @@ namespace {
 
 // All unproven connections together then hold so little that they never make a session give way (held_bytes.hpp).
 constexpr std::size_t kUngreetedBytesMax = base::strangers::kHeldBytesMax / base::strangers::kConnectionsMax / 4;
+
+// Absent: any session may carry this frame, whatever it was dialled for.
+std::optional<quic::TrafficClass> class_of(const wire::MeshFrame& frame) {
+    using enum quic::TrafficClass;
+    using Class = std::optional<quic::TrafficClass>;
+    return std::visit(
+        base::Overloaded{
+            [](const wire::Ping& ping) -> Class { return ping.nonce == wire::kGreetingNonce ? membership : data; },
+            [](const wire::Echo&) -> Class { return data; },
+            [](const wire::Resolve&) -> Class { return data; },
+            [](const wire::SyncTurn&) -> Class { return membership; },
+            [](const wire::PunchMe&) -> Class { return paths; },
+            [](const wire::Introduce&) -> Class { return paths; },
+            [](const wire::Locate&) -> Class { return paths; },
+            [](const auto&) -> Class { return std::nullopt; },
+        },
+        frame);
+}
 
 // A trace tells when its frame was sent, and this one has waited for its connection.
 void postpone(wire::MeshFrame& frame, base::Duration by) {
@@ -63,7 +82,8 @@ void MeshSessions::request(Request request, base::TimePoint now, SessionEffects&
         if (session == node::SessionChoice::existing) return fail(request, "there is no session", out);
     }
     std::string error;
-    Session* session = session_to(peer, now, error, out);
+    const auto use = class_of(request.begin.frame).value_or(quic::TrafficClass::membership);
+    Session* session = session_to(peer, now, use, error, out);
     if (session == nullptr) return fail(request, error, out);
     if (session->greeted) return open(by_peer_.at(peer), *session, std::move(request), now, out);
     if (session->waiting.size() >= kMeshRequestsMax) {
@@ -137,6 +157,7 @@ void MeshSessions::end(const node::EndExchange& end, base::TimePoint now, Sessio
 void MeshSessions::write(quic::ConnectionRef connection, quic::StreamRef stream, Exchange& exchange,
                          const wire::MeshFrame& frame, Last last) {
     const base::Bytes bytes = wire::encode(frame);
+    if (const auto use = class_of(frame)) endpoint_.note_use(connection, *use);
     ++counters_.frames_sent;
     counters_.bytes_sent += bytes.size();
     exchange.pending.insert(exchange.pending.end(), bytes.begin(), bytes.end());
@@ -243,6 +264,7 @@ bool MeshSessions::pass_over_unknown(quic::ConnectionRef connection, quic::Strea
 void MeshSessions::on_frame(quic::ConnectionRef connection, quic::StreamRef stream, wire::MeshFrame& frame,
                             base::TimePoint now, SessionEffects& out) {
     Session& session = sessions_.at(connection);
+    if (const auto use = class_of(frame); use && session.greeted) endpoint_.note_use(connection, *use);
     if (auto* hello = std::get_if<wire::Hello>(&frame)) {
         auto span = spans_.hello_came(connection, session.peer, *hello, session.hello_sent_unix_ns, now);
         on_hello(connection, stream, *hello, span, now, out);

@@ -34,8 +34,8 @@ void MeshSessions::close_idlest(base::TimePoint now, SessionEffects& out) {
     end_session(idlest->second, "idle", now, out);
 }
 
-MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, base::TimePoint now, std::string& error,
-                                                SessionEffects& out) {
+MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, base::TimePoint now,
+                                                quic::TrafficClass use, std::string& error, SessionEffects& out) {
     const auto it = by_peer_.find(peer);
     if (it != by_peer_.end()) return &sessions_.at(it->second);
     const auto candidates = candidates_(peer);
@@ -50,7 +50,8 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
         return nullptr;
     }
     ++counters_.dials;
-    out.push_back(SessionDialled{*connection, peer});
+    out.push_back(SessionDialled{*connection, peer, use});
+    endpoint_.note_use(*connection, use);
     by_peer_[peer] = *connection;
     Session& session = add_session(*connection);
     session.peer = peer;
@@ -60,7 +61,7 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
 
 void MeshSessions::want_session(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out) {
     std::string error;
-    Session* session = session_to(peer, now, error, out);
+    Session* session = session_to(peer, now, quic::TrafficClass::data, error, out);
     if (session == nullptr) {
         out.push_back(SessionDown{peer, SessionEnd::unreachable, std::move(error)});
         return;
@@ -149,6 +150,7 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
     }
     if (judgement.standing == PeerRole::outsider) {
         ++counters_.refused_outsider;
+        if (judgement.got_ticket) endpoint_.prove(connection, quic::Proof::protocol);
         span.fail("not admitted");
         if (!judgement.why.empty()) out.push_back(SessionDenied{session.peer, std::move(judgement.why)});
         judgement.words.resize(std::min(judgement.words.size(), wire::kRefusalTextMax));
@@ -296,10 +298,16 @@ void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
     }
 }
 
+bool MeshSessions::has_session(const base::EndpointId& peer) const {
+    return by_peer_.contains(peer) || std::ranges::any_of(sessions_, [&](const auto& item) {
+               return item.second.peer == peer && item.second.greeted && item.second.standing == PeerRole::member;
+           });
+}
+
 std::size_t MeshSessions::peers_in_touch(base::TimePoint since) const {
     std::set<base::EndpointId> peers;
     for (const auto& [connection, session] : sessions_) {
-        const bool is_invited = session.greeted || session.origin == quic::Origin::outgoing;
+        const bool is_invited = session.greeted || session.turned_away || session.origin == quic::Origin::outgoing;
         if (is_invited && (!session.is_idle() || session.idle_since > since)) peers.insert(session.peer);
     }
     return peers.size();

@@ -101,9 +101,12 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return sessions_.contains(connection); }
+    // Whether there is a session on which this node may begin an exchange.
+    [[nodiscard]] bool has_session(const base::EndpointId& peer) const;
+    [[nodiscard]] bool has_greeted() const { return counters_.members_greeted + counters_.visitors_greeted > 0; }
     // Also what QUIC holds of answers on streams that were handed over.
     void count_held(HeldBytes& out) const;
-    // That were dialled or have greeted, and have a session that was not idle since `since` or before.
+    // That were dialled or have sent a hello, and have a session that was not idle since `since` or before.
     [[nodiscard]] std::size_t peers_in_touch(base::TimePoint since) const;
     [[nodiscard]] const SessionCounters& counters() const { return counters_; }
 
@@ -156,7 +159,8 @@ private:
 
     void request(Request request, base::TimePoint now, SessionEffects& out);
     void close_idlest(base::TimePoint now, SessionEffects& out);
-    Session* session_to(const base::EndpointId& peer, base::TimePoint now, std::string& error, SessionEffects& out);
+    Session* session_to(const base::EndpointId& peer, base::TimePoint now, quic::TrafficClass use, std::string& error,
+                        SessionEffects& out);
     void open(quic::ConnectionRef connection, Session& session, Request request, base::TimePoint now,
               SessionEffects& out);
     void open_waiting(quic::ConnectionRef connection, Session& session, base::TimePoint now, SessionEffects& out);

@@ -83,7 +83,7 @@ void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now,
     const base::EndpointId peer = sessions_.at(connection).peer;
     on_silent(connection, "unreachable: silent", now, out);
     std::string error;
-    if (session_to(peer, now, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
+    if (session_to(peer, now, quic::TrafficClass::data, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
 }
 
 // A session with the new incarnation answers. One with the old is reset by the peer, or is checked on.

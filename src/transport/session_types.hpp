@@ -69,6 +69,7 @@ struct ExchangeOver {  // Once for each; `error` is empty where both sides had s
 struct SessionDialled {
     quic::ConnectionRef connection;
     base::EndpointId peer;
+    quic::TrafficClass use = quic::TrafficClass::membership;
 };
 // The session that we dialled for want_session(), greeted.
 struct SessionUp {

@@ -50,6 +50,7 @@ void Streams::isolate(StreamId id) {
 }
 
 base::Result<std::size_t> Streams::write(StreamId id, base::ByteView data, node::Last last) {
+    table_.endpoint_.note_use(id.connection, quic::TrafficClass::data);
     return table_.endpoint_.write(id.connection, id.stream, data, last == node::Last::yes);
 }
 
@@ -150,6 +151,7 @@ void StreamTable::discard(StreamId id, std::uint64_t code) {
 }
 
 void StreamTable::on_data(const quic::StreamData& event) {
+    endpoint_.note_use(event.connection, quic::TrafficClass::data);
     if (StreamService* owner = streams_.at({event.connection, event.stream}).owner) return owner->on_data(event);
     endpoint_.consume(event.connection, event.stream, event.data.size());
 }

@@ -25,6 +25,7 @@ base::Bytes encode(const AddressOffer& offer, const ProbeKey& key, base::Rng& rn
     out.varint(count);
     for (std::size_t i = 0; i < count; ++i)
         write(out, offer.addresses[i]);
+    out.boolean(offer.is_symmetric);
     base::Bytes datagram = base::seal_box(out.take(), box_key_of(key), rng);
     datagram.insert(datagram.begin(), kAddressOfferMark);
     return datagram;
@@ -44,6 +45,7 @@ base::Result<AddressOffer> decode_address_offer_content(base::ByteView content) 
     offer.is_answer = in.boolean("kind");
     for (std::size_t left = in.count("addresses", kOfferedAddrsMax); left > 0 && in.ok(); --left)
         offer.addresses.push_back(read_socket_addr(in));
+    offer.is_symmetric = in.boolean("symmetric");
     return in.finish(std::move(offer));
 }
 

@@ -1,11 +1,10 @@
 #pragma once
 
 // The datagram by which two endpoints tell each other through a relay where they may be reached directly, so that both
-// can send there at the same time (hole punching). Nodes of a mesh have the frame PunchMe for that; a connection of an
-// application has no place for a frame of ours.
+// can send there at the same time (hole punching). Unlike the frame PunchMe, it needs no session of the mesh protocol.
 //
 //   0x38 · a box (base/secret_box.hpp) of: `00` for an offer or `01` for its answer · a count · so many addresses, as
-//   postcard writes them (addr_codec.hpp)
+//   postcard writes them (addr_codec.hpp) · `01` if the sender's router draws random ports, else `00`
 //
 // QUIC's fixed bit is 0, so an endpoint that does not know this datagram drops it. The key of the box is derived from
 // the sender's key of path probes (path_probe.hpp), so the relay can neither read nor reflect an offer.
@@ -29,6 +28,7 @@ inline constexpr std::uint8_t kAddressOfferMark = 0x38;
 struct AddressOffer {
     bool is_answer = false;
     std::vector<base::SocketAddr> addresses;  // The first kOfferedAddrsMax are sent.
+    bool is_symmetric = false;
     friend bool operator==(const AddressOffer&, const AddressOffer&) = default;
 };
 

@@ -8,8 +8,9 @@ namespace grapevine::wire {
 namespace {
 
 TEST(AddressOffer, HasTheseBytesInItsBox) {
-    const base::Bytes content = *base::hex_decode("010100cb00710250");
-    EXPECT_EQ(decode_address_offer_content(content), (AddressOffer{true, {base::SocketAddr::v4(203, 0, 113, 2, 80)}}));
+    const base::Bytes content = *base::hex_decode("010100cb0071025001");
+    EXPECT_EQ(decode_address_offer_content(content),
+              (AddressOffer{true, {base::SocketAddr::v4(203, 0, 113, 2, 80)}, true}));
     for (std::size_t size = 0; size < content.size(); ++size)
         EXPECT_FALSE(decode_address_offer_content(base::ByteView(content).first(size))) << size;
 }

@@ -181,6 +181,9 @@ struct Located {                              // Tag 0x17.
 };
 
 // Resolve has tag 0x21, Resolved 0x22.
+// Of a Ping that no user has asked for: it only makes two nodes exchange their hellos.
+inline constexpr std::uint64_t kGreetingNonce = 0;
+
 using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, Revocations,
                                ObservedAddress, PunchMe, Introduce, Locate, Located, AdmissionFrame>;
 

@@ -180,6 +180,13 @@ export async function a_node_says_by_which_way_it_is_reached({ page, open }) {
   );
 }
 
+export async function a_node_shows_its_traffic_by_purpose({ page, open }) {
+  const node = (await api('/api/world')).nodes.find((each) => each.state === 'member');
+  await open(`/nodes/${node.id}`);
+  const table = page.getByRole('region', { name: 'Table of traffic' });
+  await table.locator('tr', { hasText: /Membership.*[1-9]/ }).waitFor();
+}
+
 export async function a_lost_connection_is_said({ page, open, base }) {
   await open('/alerts');
   await page.locator('.fabric').getByText('live', { exact: true }).waitFor();

@@ -3,17 +3,16 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "admission/issuer.hpp"
 #include "command/command.hpp"
 #include "command/mesh/mesh_options.hpp"
 #include "grapevine/joining.hpp"
-#include "grapevine/node_admission.hpp"
 #include "grapevine/node_main.hpp"
 #include "grapevine/node_main_settings.hpp"
 #include "io/files/data_dir.hpp"
+#include "io/files/directory_files.hpp"
 #include "io/files/files.hpp"
 #include "node_types/presets.hpp"
-#include "services/admission/store.hpp"
+#include "stack/state/saved_admission.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -47,10 +46,8 @@ base::Status make_first_node(const fs::path& data_dir, const fs::path& authority
     limits.issuer = key->id();
     const auto certificate = wire::sign_certificate(authority.key, std::move(limits));
     if (!certificate) return tl::unexpected(certificate.error());
-    const auto ticket = admission::Issuer(*key, *certificate).admit_self({{type}, wire::all_topics()}, wall_now());
-    if (!ticket) return tl::unexpected(ticket.error());
-    if (auto done = write_stored(data_dir, services::kCertificateStore, certificate->envelope); !done) return done;
-    if (auto done = io::write_ticket_file(data_dir / kTicketFile, *ticket); !done) return done;
+    io::DirectoryFiles files(data_dir);
+    if (auto done = stack::save_first_issuer(files, *key, *certificate, type, wall_now()); !done) return done;
     if (auto done = io::make_folder_of("authority file", authority_file); !done) return done;
     return io::create_authority_file(authority_file, authority);
 }

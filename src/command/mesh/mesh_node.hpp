@@ -10,7 +10,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "command/shared/node_choice.hpp"
-#include "io/files/admission_files.hpp"
+#include "stack/state/trust_file.hpp"
 #include "wire/admission.hpp"
 
 namespace grapevine::apps {
@@ -20,7 +20,7 @@ struct MeshNode {
     std::string mesh;
     std::string type;
     base::EndpointId id;
-    io::Trust trust;
+    stack::Trust trust;
     std::vector<wire::SignedRevocations> lists;
 
     // Null: it knows none of this authority.

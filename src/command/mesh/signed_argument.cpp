@@ -22,7 +22,7 @@ struct Source {
 
 base::Result<Source> source_of(const std::string& word) {
     if (word == "-") {
-        auto text = read_stdin(io::kAdmissionFileMax);
+        auto text = read_stdin(stack::kAdmissionFileMax);
         return text ? base::Result<Source>(Source{"stdin", std::move(*text), false}) : tl::unexpected(text.error());
     }
     std::error_code error;
@@ -37,7 +37,7 @@ base::Result<Source> source_of(const std::string& word) {
         return is_text ? base::Result<Source>(Source{"", word, false})
                        : base::Result<Source>(base::fail(base::ErrorCode::not_found, subject + ": does not exist"));
     }
-    auto text = io::read_file("file", word, io::kAdmissionFileMax, io::Privacy::anyone);
+    auto text = io::read_file("file", word, stack::kAdmissionFileMax, io::Privacy::anyone);
     return text ? base::Result<Source>(Source{subject, std::move(*text), true}) : tl::unexpected(text.error());
 }
 

@@ -39,8 +39,11 @@ std::string udp_text(const object& answer) {
     if (peers == nullptr) return "unknown";
     const std::uint64_t direct = number_in(*peers, "ipv4") + number_in(*peers, "ipv6");
     const std::uint64_t relayed = number_in(*peers, "relayed");
-    if (direct + relayed == 0) return "unknown: there are no neighbours to try it with";
-    if (direct == 0) return "no: only a relay leads to " + neighbours(relayed) + "; it is blocked here or there";
+    if (!answer.contains("udp"))
+        return "unknown: no peer is reached directly, and no relay has been asked over UDP yet";
+    if (!flag_in(answer, "udp"))
+        return "no: neither the relay nor any peer answered over UDP, so it was blocked here or there; it is tried "
+               "again when data flows, or within ten minutes";
     return "yes: " + neighbours(direct) + " directly, " + std::to_string(relayed) + " through a relay";
 }
 

@@ -46,6 +46,23 @@ std::string neighbors_table(const Terminal& terminal, const object& answer) {
                              std::move(rows));
 }
 
+std::string traffic_table(const Terminal& terminal, const object& answer) {
+    const object* counters = object_in(answer, "counters");
+    std::vector<std::vector<Cell>> rows;
+    for (const std::string purpose : {"data", "membership", "paths", "relaying", "strangers"})
+        if (counters != nullptr && counters->contains("traffic.sent." + purpose))
+            rows.push_back({{purpose},
+                            {amount_text(real_in(*counters, "traffic.sent." + purpose), "By")},
+                            {amount_text(real_in(*counters, "traffic.received." + purpose), "By")},
+                            {std::to_string(number_in(*counters, "traffic.handshakes." + purpose))}});
+    return "\n" + table_text(terminal,
+                             {{"TRAFFIC SINCE START"},
+                              {"SENT", Align::right},
+                              {"RECEIVED", Align::right},
+                              {"HANDSHAKES", Align::right}},
+                             std::move(rows));
+}
+
 std::string ledger_table(const Terminal& terminal, const object& answer) {
     const object* ledger = object_in(answer, "ledger");
     if (ledger == nullptr) return {};
@@ -81,7 +98,7 @@ std::string status_text(const object& answer) {
     const object* said = object_in(answer, "health");
     const object health = said != nullptr ? *said : object();
     out += field(terminal, "health", health_text(terminal, health)) + issue_lines(terminal, health);
-    return out + neighbors_table(terminal, answer) + ledger_table(terminal, answer);
+    return out + neighbors_table(terminal, answer) + traffic_table(terminal, answer) + ledger_table(terminal, answer);
 }
 
 int run_status(const cli::Parsed& parsed) {

@@ -73,6 +73,8 @@ std::string encode_network(const Host& host) {
     answer["bound"] = texts_of(host.bound());
     answer["announced"] = array_of(host.stack().node().announced(), text_of);
     answer["peers"] = {{"ipv4", peers.ipv4}, {"ipv6", peers.ipv6}, {"relayed", peers.relayed}};
+    if (const stack::UdpState udp = host.stack().udp(); udp != stack::UdpState::unknown)
+        answer["udp"] = udp == stack::UdpState::works;
     json::array seen;
     for (const auto& observation : observed.all()) {
         const bool is_relay = observation.by == base::EndpointId{};

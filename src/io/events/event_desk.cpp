@@ -45,31 +45,26 @@ void EventDesk::submit(topics::DiskOp op) {
 
 void EventDesk::on_report(topics::Report& report) {
     std::visit(
-        base::Overloaded{[&](topics::DiskOp& op) { submit(std::move(op)); },
-                         [&](const topics::Readable& readable) {
-                             if (const auto found = readable_.find(readable.subscription); found != readable_.end())
-                                 std::function(found->second)();  // It may unsubscribe.
-                         },
-                         [&](const topics::Acknowledged& acknowledged) {
-                             base::Status status;
-                             if (acknowledged.error) status = tl::unexpected(*acknowledged.error);
-                             for (const std::uint64_t token : acknowledged.tokens)
-                                 stored_.extract(token).mapped()(status);
-                         },
-                         [&](const topics::PublishRoom&) {
-                             for (const auto& room : std::exchange(awaiting_room_, {}))
-                                 room();
-                         },
-                         [&](const topics::Warning& warning) {
-                             host_.runtime().log().write(LogLevel::warn, "delivery.events", "%s", warning.text.c_str());
-                         },
-                         [&](const topics::LogTrouble& trouble) {
-                             if (trouble.text.empty())
-                                 host_.health().clear(telemetry::HealthCode::event_log, trouble.subject);
-                             else
-                                 host_.health().raise(telemetry::HealthCode::event_log, trouble.subject, trouble.text,
-                                                      host_.now());
-                         }},
+        base::Overloaded{
+            [&](topics::DiskOp& op) { submit(std::move(op)); },
+            [&](const topics::Readable& readable) {
+                if (const auto found = readable_.find(readable.subscription); found != readable_.end())
+                    std::function(found->second)();  // It may unsubscribe.
+            },
+            [&](const topics::Acknowledged& acknowledged) {
+                base::Status status;
+                if (acknowledged.error) status = tl::unexpected(*acknowledged.error);
+                for (const std::uint64_t token : acknowledged.tokens)
+                    stored_.extract(token).mapped()(status);
+            },
+            [&](const topics::PublishRoom&) {
+                for (const auto& room : std::exchange(awaiting_room_, {}))
+                    room();
+            },
+            [&](const topics::Warning& warning) {
+                host_.runtime().log().write(LogLevel::warn, "delivery.events", "%s", warning.text.c_str());
+            },
+            [&](const topics::LogTrouble& trouble) { stack::note_trouble(trouble, host_.health(), host_.now()); }},
         report);
 }
 

@@ -3,7 +3,7 @@
 // The data directory of a node, locked by one process at a time.
 //
 //   key           the identity (io/files/key_file.hpp)
-//   network       its ports and known peers (io/files/network_file.hpp)
+//   network       its ports and known peers (stack/state/network_file.hpp)
 //   events/       its event logs (wire/event_files.hpp)
 //   lock          held by the running node; contains its process id
 //   node.json     describes the running node (io/control/node_registry.hpp); removed at a clean exit

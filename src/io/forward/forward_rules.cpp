@@ -101,9 +101,7 @@ std::string StreamAddr::text() const {
 
 // No name of a mesh is as long as an id.
 bool ExposeRule::allows(const stack::Caller& caller) const {
-    const std::string id = caller.id.hex(), kind = caller.mesh + '.' + caller.type;
-    return std::ranges::any_of(allowed,
-                               [&](const auto& who) { return who == id || who == kind || who == caller.mesh; });
+    return caller.is_among(allowed);
 }
 
 bool ExposeRule::allows_dumbpipe(const base::EndpointId& id) const {

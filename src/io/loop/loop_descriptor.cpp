@@ -1,27 +1,23 @@
 #include "io/loop/loop_descriptor.hpp"
 
-#include <boost/asio/detail/epoll_reactor.hpp>
-#include <boost/asio/io_context.hpp>
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <system_error>
 
 namespace grapevine::io {
 
-namespace {
-
-using Reactor = boost::asio::detail::epoll_reactor;
-
-// Asio has no function for it. An explicit instantiation may name a private member, and does not compile should a later
-// Boost call it otherwise.
-template <int Reactor::* Member>
-struct Reach {
-    friend int descriptor_of(const Reactor& reactor) { return reactor.*Member; }
-};
-int descriptor_of(const Reactor& reactor);
-template struct Reach<&Reactor::epoll_fd_>;
-
-}  // namespace
-
-int epoll_descriptor(boost::asio::io_context& context) {
-    return descriptor_of(boost::asio::use_service<Reactor>(context));
+base::Result<int> epoll_descriptor_of(int watched) {
+    std::error_code error;
+    for (std::filesystem::directory_iterator it("/proc/self/fdinfo", error), end; !error && it != end;
+         it.increment(error)) {
+        std::ifstream info(it->path());
+        for (std::string word; info >> word;)
+            if (int target = -1; word == "tfd:" && info >> target && target == watched)
+                return std::stoi(it->path().filename().string());
+    }
+    return base::fail("the loop's descriptor cannot be found in /proc/self/fdinfo" +
+                      (error ? ": " + error.message() : ""));
 }
 
 }  // namespace grapevine::io

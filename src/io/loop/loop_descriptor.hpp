@@ -1,15 +1,13 @@
 #pragma once
 
-// Finds the descriptor on which Boost.Asio waits, so that the application's own event loop can poll it.
+// Finds the descriptor on which Boost.Asio waits, so that the application's own event loop can poll it. Asio has no
+// function for that, so the kernel is asked (proc_pid_fdinfo(5)).
 
-namespace boost::asio {
-class io_context;
-}
+#include "base/result.hpp"
 
 namespace grapevine::io {
 
-// Stays the context's. Readable while one of the context's descriptors has something to report; work that is posted
-// while nobody runs the context is no such thing.
-int epoll_descriptor(boost::asio::io_context& context);
+// The epoll descriptor of this process that watches `watched`. Error: there is none, or /proc is not mounted.
+base::Result<int> epoll_descriptor_of(int watched);
 
 }  // namespace grapevine::io

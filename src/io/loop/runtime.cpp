@@ -82,6 +82,7 @@ public:
     LoopLag lag_{thread_processor_time};
     std::uint64_t turns_ = 0;
     PageMemory scratch_;
+    base::Result<int> descriptor_ = base::fail("not looked for yet");
 
 private:
     using Tasks = std::vector<std::pair<std::uint64_t, Work>>;
@@ -367,7 +368,8 @@ base::Result<int> Runtime::descriptor() {
         wake_fd_.store(wake_.get());
         wake_up(wake_.get());  // For what was posted before.
     }
-    return epoll_descriptor(impl_->context_);
+    if (!impl_->descriptor_) impl_->descriptor_ = epoll_descriptor_of(wake_.get());
+    return impl_->descriptor_;
 }
 
 bool Runtime::run_ready() {

@@ -35,6 +35,7 @@ RelayLinks& NodeRelays::links() {
 base::Status NodeRelays::serve(const std::vector<base::SocketAddr>& bound) {
     RelayHostConfig config;
     config.listen = bound;
+    config.server.owner = key_.id();
     config.server.clients_max = kServedClientsMax;
     auto served = RelayHost::start(runtime_, std::move(config));
     if (!served) return base::fail(served.error().code, "relay: " + served.error().message);
@@ -131,6 +132,9 @@ std::vector<stack::NamedCounter> NodeRelays::named_counters() const {
     const relay::RelayServer& server = served_->server();
     const relay::RelayServerCounters& served = server.counters();
     all.insert(all.end(), {
+                              {"traffic.sent.relaying", served.bytes_for_others},
+                              {"traffic.received.relaying", served.bytes_for_others},
+                              {"traffic.handshakes.relaying", served.accepted},
                               {"served_relay.connections", server.connections()},
                               {"served_relay.bytes_forwarded", served.bytes_forwarded},
                               {"served_relay.dropped_unknown_peer", served.dropped_unknown},

@@ -14,6 +14,7 @@
 
 #include "io/net/sockaddr.hpp"
 #include "io/relay/discovery_host.hpp"
+#include "io/telemetry/process_ledger.hpp"
 
 namespace grapevine::io {
 
@@ -82,6 +83,7 @@ struct RelayHost::Socket {
     std::uint32_t wanted = EPOLLIN;
     bool ready = false;    // The TLS handshake is over.
     bool blocked = false;  // Full.
+    ConnectionRoom room{1};
 };
 
 RelayHost::RelayHost(Runtime& runtime, RelayHostConfig config)

@@ -342,7 +342,7 @@ void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& re
     const auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
     if (answer != nullptr && answer->verdict == wire::Verdict::granted) return;
     const auto& seeds = config_.seeds;
-    const bool of_mesh = state_.is_introducing(peer) || directory_.find(peer) != nullptr ||
+    const bool of_mesh = state_.holds_for(peer, overlay_.mesh_topic()) || directory_.find(peer) != nullptr ||
                          std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });
     if (of_mesh && refusals_told_.take(kDenialsTold, kernel_.now()))
         report_(AdmissionNews{
@@ -380,7 +380,8 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
         state_.learn_mesh(peer, hello.mesh);
     } else if (const auto answer = may_ask ? second_chance_(peer, hello.ticket) : std::nullopt) {
         judgement.detail = wire::encode_admission_message(*answer);
-        if (answer->verdict == wire::Verdict::granted) judgement.why.clear();
+        judgement.got_ticket = answer->verdict == wire::Verdict::granted;
+        if (judgement.got_ticket) judgement.why.clear();
     }
     return judgement;
 }

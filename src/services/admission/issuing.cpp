@@ -90,7 +90,7 @@ base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate
     if (auto valid = check_certificate(certificate); !valid) return valid;
     const auto ticket = own_ticket_by(certificate);
     if (!ticket) return tl::unexpected(ticket.error());
-    if (auto saved = stored_certificate_.save(certificate.envelope, now); !saved) return saved;
+    if (auto saved = stored_certificate_.try_save(certificate.envelope); !saved) return saved;
     certificate_ = certificate;
     audit("delegate", certificate.authority,
           "this node is an issuer until " + admission::utc_text(certificate.value.expires_unix_s));

@@ -31,6 +31,7 @@
 // 12. A relay also takes those who need it to reach an issuer: a node whose ticket can still be renewed, and one that
 //     applies to a member that is an issuer, until its token expires.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -124,6 +125,9 @@ public:
     [[nodiscard]] Hold hold(const base::EndpointId& peer, Held message);
     [[nodiscard]] bool is_acquainted(const base::EndpointId& peer) const { return acquaintances_.contains(peer); }
     [[nodiscard]] bool is_introducing(const base::EndpointId& peer) const { return held_.contains(peer); }
+    [[nodiscard]] bool holds_for(const base::EndpointId& peer, const base::TopicId& topic) const {
+        return is_introducing(peer) && std::ranges::count(held_.at(peer), topic, &Held::topic) > 0;
+    }
     // The peer is an acquaintance from now on; what waited for that.
     std::vector<Held> acquaint(const base::EndpointId& peer);
     void give_up(const base::EndpointId& peer) { held_.erase(peer); }

@@ -39,9 +39,15 @@ public:
     }
 
     base::Status save(base::ByteView value, base::TimePoint now) {
-        const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
+        const base::Status saved = try_save(value);
         due_ = saved ? std::nullopt : std::optional(now + std::chrono::minutes(1));
-        if (!saved || has_failed_) tell(saved ? "" : saved.error().message);
+        if (!saved) tell(saved.error().message);
+        return saved;
+    }
+    // For a change that is given up if it cannot be written. The caller reports that, and nothing is left to retry.
+    base::Status try_save(base::ByteView value) {
+        const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
+        if (saved && has_failed_) tell("");
         return saved;
     }
     // The owner calls save() when is_due().

@@ -21,6 +21,9 @@ bool is_over_budget(const wire::Load& load) {
     return over(load.cpu_millicores, load.cpu_budget_millicores) || over(load.memory_kib, load.memory_budget_kib);
 }
 
+// Each costs a handshake, and a program behind a forward may try again for ever.
+constexpr std::size_t kAskedWithoutOfferMax = 4;
+
 bool offers(const wire::Digest& digest, std::optional<std::string_view> service) {
     return !service || std::ranges::count(digest.services, *service) > 0;
 }
@@ -87,8 +90,14 @@ delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
             const directory::Entry* entry = directory_.find(id);
             return entry == nullptr || !offers(entry->digest(), wanted);
         };
-        // An offer takes up to a gossip interval to be known. So if nobody is known to offer it, all are asked.
-        if (service && !std::ranges::all_of(ids, lacks_it)) std::erase_if(ids, lacks_it);
+        // An offer takes up to a gossip interval to be known. So if nobody is known to offer it, a few are asked.
+        if (service && !std::ranges::all_of(ids, lacks_it)) {
+            std::erase_if(ids, lacks_it);
+        } else if (service) {
+            std::ranges::stable_partition(ids,
+                                          [this](const auto& id) { return standing(id) == delivery::Fitness::good; });
+            ids.resize(std::min(ids.size(), kAskedWithoutOfferMax));
+        }
     } else {
         const auto found = directory_.resolve(name);
         if (std::holds_alternative<directory::AmbiguousName>(found)) return fails(delivery::ResolveFailure::ambiguous);

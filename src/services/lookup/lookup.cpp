@@ -24,6 +24,8 @@ bool changes_fabric(const directory::Effect& effect, const directory::Directory&
         return directory.config().type == node::kGatewayType ||
                (entry != nullptr && entry->digest().type == node::kGatewayType);
     };
+    // The own entry changes without an EntryUpdated.
+    if (std::holds_alternative<directory::BroadcastSignedMessage>(effect)) return counts(directory.self());
     if (const auto* added = std::get_if<directory::EntryAdded>(&effect)) return counts(added->id);
     if (const auto* updated = std::get_if<directory::EntryUpdated>(&effect))
         return updated->change == directory::Change::changed ? counts(updated->id)

@@ -207,7 +207,7 @@ export interface NodeStatus {
   data_dir?: string;
   uptime_ms?: number;
   neighbors?: Neighbor[];
-  figures?: Record<string, number>;
+  counters?: Record<string, number>;
 }
 
 export interface LedgerKind {

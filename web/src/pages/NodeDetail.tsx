@@ -15,7 +15,7 @@ import { Link } from '../ui/Link';
 import { Scroll } from '../ui/Scroll';
 import { PathName, StateBadge, TypeName } from '../ui/marks';
 import { NodeActions } from './Actions';
-import { Figures, Ledger, Log, Spans } from './NodeParts';
+import { Figures, Ledger, Log, Spans, Traffic } from './NodeParts';
 import { Loads, Story } from './NodeStory';
 import { natText, Paths } from './NodePaths';
 import { Budget, knownText } from './Nodes';
@@ -90,7 +90,8 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
           </section>
         )}
         {detail.data?.ledger && <Ledger ledger={detail.data.ledger} />}
-        {detail.data?.status?.figures && <Figures figures={detail.data.status.figures} />}
+        {detail.data?.status?.counters && <Traffic figures={detail.data.status.counters} />}
+        {detail.data?.status?.counters && <Figures figures={detail.data.status.counters} />}
       </div>
     </section>
   );

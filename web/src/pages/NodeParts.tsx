@@ -46,6 +46,36 @@ export function Ledger({ ledger }: { ledger: NonNullable<Detail['ledger']> }): R
   );
 }
 
+const PURPOSES = [
+  ['data', 'Data of applications'],
+  ['membership', 'Membership'],
+  ['paths', 'Finding paths'],
+  ['relaying', 'Relaying for others'],
+  ['strangers', 'Strangers'],
+] as const;
+
+export function Traffic({ figures }: { figures: Record<string, number> }): React.JSX.Element {
+  const of = (what: string, purpose: string): number => figures[`traffic.${what}.${purpose}`] ?? 0;
+  return (
+    <details className="part" open>
+      <summary>
+        Traffic <small>by purpose, since its start</small>
+      </summary>
+      <PlainTable
+        label="Table of traffic"
+        rows={PURPOSES.filter(([purpose]) => `traffic.sent.${purpose}` in figures)}
+        keyOf={([purpose]) => purpose}
+        columns={[
+          { name: 'Purpose', cell: ([, title]) => title },
+          { name: 'Sent', number: true, cell: ([purpose]) => bytes(of('sent', purpose)) },
+          { name: 'Received', number: true, cell: ([purpose]) => bytes(of('received', purpose)) },
+          { name: 'Handshakes', number: true, cell: ([purpose]) => count(of('handshakes', purpose)) },
+        ]}
+      />
+    </details>
+  );
+}
+
 export function Figures({ figures }: { figures: Record<string, number> }): React.JSX.Element {
   const rows = useMemo(() => Object.entries(figures).sort(([a], [b]) => (a < b ? -1 : 1)), [figures]);
   return (

@@ -1,0 +1,188 @@
+// The publishers, keepers and readers of a workload, and what is promised to them.
+
+#include "sim/workload_impl.hpp"
+#include "sim/workload_operations_impl.hpp"
+
+namespace grapevine::sim {
+
+namespace {
+
+using namespace std::chrono_literals;
+namespace topics = services::topics;
+
+constexpr base::Duration kEventMax = 15s + topics::kAnswerPatience + topics::kShunFor;  // For a false keeper.
+
+}  // namespace
+
+base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t size, std::uint32_t copies) {
+    const std::uint64_t content = new_content();
+    auto position = owner_.services(node).topics.publish("test/any", {}, pattern_bytes(content, size),
+                                                         topics::AckRequest{content, copies}, now());
+    if (!position) return position;
+    const EventId id{world_.id(node), *position};
+    app(node).unacknowledged[content] = id;
+    if (!published_.try_emplace(id, PublishedEvent{node, content, size, now()}).second)
+        judge_.find(to_text(life(node)) + ": a position names two events");
+    return position;
+}
+
+void Workload::begin_reading(std::size_t node, wire::ReadStart::Kind from) {
+    services::Topics& service = owner_.services(node).topics;
+    if (const auto before = std::exchange(app(node).subscription, {})) service.unsubscribe(*before, now());
+    EventReader& reader = members_[node].reader.emplace(EventReader{{"test/**", {}, {}}});
+    if (from != wire::ReadStart::Kind::start) {
+        reader.cursor.start = {from, service.unix_ms()};
+        reader.since = now();
+    }
+    resume_reading(node);
+}
+
+void Workload::resume_reading(std::size_t node) {
+    auto& reader = members_[node].reader;
+    if (!reader || app(node).subscription) return;
+    const auto id = owner_.services(node).topics.subscribe(reader->cursor, wire::ReaderRole::subscriber, now());
+    if (id) app(node).subscription = *id;
+    reader->refusal = id ? "" : id.error().message;
+}
+
+void Workload::hear(std::size_t node, const stack::EventReport& report) {
+    if (std::holds_alternative<topics::Readable>(report) && app(node).subscription) take_events(node);
+    const auto* acknowledged = std::get_if<topics::Acknowledged>(&report);
+    if (acknowledged == nullptr) return;
+    for (const std::uint64_t token : acknowledged->tokens) {
+        const auto event = app(node).unacknowledged.extract(token);
+        if (event.empty()) return judge_.find(to_text(life(node)) + ": an event is acknowledged twice");
+        published_.at(event.mapped()).is_acknowledged = !acknowledged->error;
+    }
+}
+
+void Workload::take_events(std::size_t node) {
+    services::Topics& service = owner_.services(node).topics;
+    EventReader& reader = *members_[node].reader;
+    while (const auto item = service.next(*app(node).subscription)) {
+        if (const auto* gap = std::get_if<topics::Gap>(&*item)) reader.gaps[gap->log.publisher] = name(gap->reason);
+        if (const auto* event = std::get_if<topics::Event>(&*item)) take_event(node, *event);
+    }
+    reader.cursor = service.engine().cursor(*app(node).subscription);
+}
+
+void Workload::take_event(std::size_t node, const topics::Event& event) {
+    EventReader& reader = *members_[node].reader;
+    const base::EndpointId& publisher = event.log->publisher;
+    const std::string who = to_text(life(node)) + ": event " + std::to_string(event.position.offset);
+    const auto known = published_.find({publisher, event.position});
+    if (known == published_.end()) return judge_.find(who + " was published by nobody");
+    reader.got.insert(known->first);
+    const wire::Position last = std::exchange(reader.last[publisher], event.position);
+    const bool skips = last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
+    if (event.position <= last || (skips && !reader.gaps.contains(publisher)))
+        judge_.find(who + " is not the next one");
+    if (event.content.payload.size() != known->second.size || !is_pattern(known->second.content, event.content.payload))
+        judge_.find(who + " is not what was published");
+}
+
+// Acknowledged, published in this mesh, and intact on the disk of one of its running members.
+std::set<EventId> Workload::events_held(const std::string& mesh) {
+    std::set<EventId> held;
+    for (std::size_t node = 0; node < size(); ++node)
+        if (is_member(node) && members_[node].mesh == mesh) held.merge(owner_.disk(node).events());
+    std::erase_if(held, [&](const EventId& id) {
+        const auto event = published_.find(id);
+        return event == published_.end() || !event->second.is_acknowledged || members_[event->second.node].mesh != mesh;
+    });
+    return held;
+}
+
+// Empty: nothing.
+std::string Workload::missed_by(std::size_t node, const std::set<EventId>& held) {
+    const EventReader& reader = *members_[node].reader;
+    if (!reader.refusal.empty()) return to_text(life(node)) + " cannot go on from its cursor: " + reader.refusal;
+    for (const EventId& id : held) {
+        const PublishedEvent& event = published_.at(id);
+        if (reader.got.contains(id) || (reader.since && event.at < *reader.since + 1s)) continue;
+        const auto gap = reader.gaps.find(id.first);
+        return to_text(life(node)) + " misses event " + std::to_string(id.second.offset) + " of node " +
+               std::to_string(event.node) + ", which a disk holds; it reads from " +
+               (reader.since ? "now" : "the start") + " and was told of " +
+               (gap == reader.gaps.end() ? "no gap" : "a gap: " + std::string(gap->second));
+    }
+    return "";
+}
+
+void Workload::await_readers(const std::vector<std::size_t>& nodes, const std::string& when) {
+    for (const std::size_t node : nodes) {
+        if (!judge_.findings().empty()) return;
+        const std::set<EventId> held = events_held(members_[node].mesh);
+        if (!run_until([&] { return missed_by(node, held).empty(); }, kEventMax))
+            judge_.find(when + ", " + missed_by(node, held));
+    }
+}
+
+// No retention ends within a run.
+void Workload::check_nothing_deleted() {
+    std::set<EventId> held;
+    for (std::size_t node = 0; node < size(); ++node)
+        held.merge(owner_.disk(node).events());
+    for (const auto& [id, event] : published_)
+        if (event.is_acknowledged && !held.contains(id) && !members_[event.node].has_lost_data)
+            return judge_.find("node " + std::to_string(event.node) +
+                               " has deleted an acknowledged event that nobody else has");
+}
+
+void Workload::check_events() {
+    const std::uint64_t first_token = new_content();
+    std::vector<std::size_t> readers;
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (!is_member(node)) continue;
+        readers.push_back(node);
+        members_[node].reader ? resume_reading(node) : begin_reading(node, wire::ReadStart::Kind::start);
+        const std::uint32_t copies = has(Feature::keepers) && !members_[node].is_fixed ? 1 : 0;
+        if (const auto position = publish(node, 2000, copies); !position)
+            return judge_.find(to_text(life(node)) + " cannot publish in the calm: " + position.error().message);
+        world_.turn(node);
+    }
+    for (const std::size_t node : readers) {
+        const auto& open = app(node).unacknowledged;
+        if (!run_until([&] { return open.lower_bound(first_token) == open.end(); }, kEventMax))
+            return judge_.find(to_text(life(node)) + ": an event is not acknowledged in the calm");
+    }
+    await_readers(readers, "in the calm");
+    if (judge_.findings().empty()) check_nothing_deleted();
+}
+
+void Workload::check_keepers() {
+    std::vector<std::size_t> keepers;
+    for (std::size_t node = 0; node < size(); ++node)
+        members_[node].is_keeper&& members_[node].is_fixed ? keepers.push_back(node) : crash(node, Host::answers);
+    run_to(now() + 10s);
+    for (const std::size_t node : keepers) {
+        begin_reading(node, wire::ReadStart::Kind::start);
+        world_.turn(node);
+    }
+    await_readers(keepers, "with only keepers running");
+}
+
+std::string operation::publish(Workload& w, std::size_t node, base::Rng& rng) {
+    const std::size_t size = 1 + (rng.chance(0.05) ? 60'000 + rng.index(100'000) : rng.index(3000));
+    const std::uint32_t copies = w.has(Feature::keepers) && rng.chance(0.3) ? 1 : 0;
+    if (const auto position = w.publish(node, size, copies); !position)
+        return "is refused: " + position.error().message;
+    // A sensor goes on.
+    const int more = rng.chance(0.3) ? 10 : 0;
+    for (int i = 1; i <= more; ++i)
+        w.later(i * 3s, [&w, node] {
+            if (!w.is_active(node)) return;
+            (void)w.publish(node, 20, 0);
+            w.world().turn(node);
+        });
+    return std::to_string(size) + " bytes, " + std::to_string(copies) + " copies" +
+           (more > 0 ? ", and more for 30 s" : "");
+}
+
+std::string operation::subscribe(Workload& w, std::size_t node, base::Rng& rng) {
+    const bool from_now = rng.chance(0.5);
+    w.begin_reading(node, from_now ? wire::ReadStart::Kind::stored : wire::ReadStart::Kind::start);
+    return from_now ? "from now" : "from the start";
+}
+
+}  // namespace grapevine::sim

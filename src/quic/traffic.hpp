@@ -1,0 +1,56 @@
+#pragma once
+
+// What an endpoint's connections have cost, by what they were used for.
+//
+// QUIC mixes the streams of a connection in its packets, so bytes are attributed by connection. A connection counts for
+// the highest class for which it has been used so far, and its handshake for the first.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace grapevine::quic {
+
+// From the lowest to the highest.
+enum class TrafficClass : std::uint8_t {
+    strangers,   // Incoming connections that proved nothing.
+    membership,  // Gossip, failure detection, anti-entropy and admission.
+    paths,       // Address discovery, hole punching and probes of paths.
+    data,        // What applications send, and the lookups for it.
+};
+inline constexpr std::array<std::string_view, 4> kTrafficClassNames{"strangers", "membership", "paths", "data"};
+
+struct Usage {
+    std::uint64_t bytes_sent = 0, bytes_received = 0;  // Without the headers of IP, UDP and relays.
+    std::uint64_t handshakes = 0;                      // Begun by either side, with any outcome.
+
+    [[nodiscard]] std::uint64_t bytes() const { return bytes_sent + bytes_received; }
+    friend Usage operator+(const Usage& a, const Usage& b) {
+        return {a.bytes_sent + b.bytes_sent, a.bytes_received + b.bytes_received, a.handshakes + b.handshakes};
+    }
+    friend Usage operator-(const Usage& a, const Usage& b) {
+        return {a.bytes_sent - b.bytes_sent, a.bytes_received - b.bytes_received, a.handshakes - b.handshakes};
+    }
+};
+
+struct Traffic {
+    std::array<Usage, kTrafficClassNames.size()> classes{};
+
+    [[nodiscard]] const Usage& operator[](TrafficClass which) const { return classes[static_cast<std::size_t>(which)]; }
+    void add(TrafficClass which, const Usage& more) {
+        classes[static_cast<std::size_t>(which)] = (*this)[which] + more;
+    }
+    // What a mesh spends on itself.
+    [[nodiscard]] Usage upkeep() const { return (*this)[TrafficClass::membership] + (*this)[TrafficClass::paths]; }
+};
+
+// Attributes the usage of one connection.
+struct TrafficMeter {
+    std::optional<TrafficClass> used_for;
+    TrafficClass if_unused = TrafficClass::strangers;
+    Usage counted;  // The part that is in the endpoint's totals already.
+};
+
+}  // namespace grapevine::quic
