@@ -61,8 +61,12 @@ def everybody_reaches_everybody(_):
 
 
 def becomes_direct(one, other, seconds):
+    """While data flows, because no port is guessed for an idle pair."""
+    def is_direct():
+        one.answer("send", other.name, "hello", "--timeout", "2s")
+        return "relay" not in (path_between(one, other) or "relay")
     with contextlib.suppress(AssertionError):
-        cli.wait_until(lambda: "relay" not in (path_between(one, other) or "relay"), seconds, "a direct path is found")
+        cli.wait_until(is_direct, seconds, "a direct path is found", look_ms=200)
         return True
     return False
 
