@@ -42,7 +42,7 @@ def settings():
 
 
 def metrics():
-    source = "".join((ROOT / f"src/telemetry/metric_catalogue.{end}").read_text() for end in ("hpp", "cpp"))
+    source = "".join((ROOT / f"src/telemetry/metric_{part}.hpp").read_text() for part in ("catalogue", "table"))
     specs = re.findall(r'\{"([\w.]+)",\s*"([^"]*)",\s*"([A-Z][^"]*)"(?:,\s*(?:Instrument::|k)(\w+))?\}(?:,\s*"(\w+)")?', source)
     assert specs
     yield table(("metric", "kind", "unit", "label", "meaning"),
