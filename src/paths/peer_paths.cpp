@@ -155,7 +155,15 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
         path.unanswered = 0;
         const std::size_t before = out.size();
         ask(peer, path, now, out);
-        if (out.size() > before) out.insert(out.end(), copies - 1, PathEffect(out.back()));
+        if (out.size() == before) return;
+        // The copies take the keys of the connections in turn. A direct probe can overtake the end of a relayed handshake,
+        // and the peer does not know the newest keys then.
+        const auto offset = static_cast<std::uint64_t>((now - path.challenge->at).count());
+        const wire::PathProbe probe{wire::ProbeKind::challenge, path.challenge->nonce + offset, {}};
+        for (std::size_t copy = 1; copy < copies; ++copy) {
+            const Keys& session = peer.sessions[peer.sessions.size() - 1 - copy % peer.sessions.size()];
+            out.push_back(SendProbe{path.route, wire::encode(probe, session.keys.ours)});
+        }
     };
     if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // A lost datagram is no broken path.
     for (Path& path : peer.paths)
