@@ -7,7 +7,8 @@
 //     questions grows from kAskGap, as that between searches does.
 //  2. Addresses are offered in one datagram, whenever a better path is sought. The peer answers with its own, and both
 //     probe them within the limits for unverified addresses.
-//  3. If a search has failed, witnesses are asked what kind of router this node has: once for each public address.
+//  3. If a search has failed, witnesses are asked what kind of router this node has. They may be busy, or not
+//     known yet, so that is tried a few times for each public address.
 
 #include <algorithm>
 #include <utility>
@@ -63,8 +64,10 @@ void Stack::Impl::ask_relay() {
 void Stack::Impl::classify_router() {
     const paths::ObservedAddresses& observed = node_.observed();
     if (!observed.is_seen_from_outside() || observed.mapping() != paths::NatMapping::unknown) return;
-    if (std::exchange(discovery_.classified_at, observed.outer_ip()) != observed.outer_ip())
-        node_.locate(endpoint_.id(), now_);
+    if (classification_.outer_ip != observed.outer_ip()) classification_ = {observed.outer_ip(), 0, now_};
+    if (now_ < classification_.next_at || classification_.attempts >= paths::kSearchesBeforeGivingUp) return;
+    classification_.next_at = now_ + paths::search_pause(2 * ++classification_.attempts);
+    node_.locate(endpoint_.id(), now_);
 }
 
 bool Stack::Impl::on_discovery_event(const quic::Event& event) {

@@ -139,11 +139,16 @@ public:
         std::optional<quic::ConnectionRef> connection;
         std::optional<base::TimePoint> asked_at;
         UdpState udp = UdpState::unknown;
-        bool is_answered = false;                       // On `connection`.
-        std::uint32_t rounds = 0;                       // Since the relay connected, or the network changed.
-        std::optional<base::SocketAddr> classified_at;  // The public IP address for which witnesses were asked.
+        bool is_answered = false;  // On `connection`.
+        std::uint32_t rounds = 0;  // Since the relay connected, or the network changed.
     };
     Discovery discovery_;
+    struct Classification {  // Of the router, by witnesses.
+        std::optional<base::SocketAddr> outer_ip;
+        std::uint32_t attempts = 0;
+        base::TimePoint next_at{};
+    };
+    Classification classification_;
     std::optional<base::SocketAddr> outer_ip_;  // As the paths were told last.
     paths::BirthdayTraversal guessing_;
     std::vector<paths::SendProbe> probes_;  // Until the next flush.
