@@ -29,6 +29,7 @@ void PathSearch::on_linked(base::TimePoint now) {
 void PathSearch::on_data(base::TimePoint now) {
     if (!next_at_) return;
     if (!data_since_) data_since_ = now;
+    data_at_ = now;
     for_data_ = now - *data_since_ >= kSustainedAfter ? SearchEffort::thorough : SearchEffort::light;
     next_at_ = std::max(*next_at_, now);
     if (for_data_ != SearchEffort::thorough || std::exchange(was_thorough_, true) || searches_ == 0) return;

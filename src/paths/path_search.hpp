@@ -46,12 +46,14 @@ public:
     // Counts the search that is due, and returns its effort.
     SearchEffort begin(base::TimePoint now);
 
-    [[nodiscard]] std::uint32_t searches() const { return searches_; }  // Since the backoff began.
+    [[nodiscard]] std::uint32_t searches() const { return searches_; }                 // Since the backoff began.
+    [[nodiscard]] std::optional<base::TimePoint> data_at() const { return data_at_; }  // When data was last relayed.
     [[nodiscard]] RouterPair routers() const { return routers_; }
 
 private:
     std::optional<base::TimePoint> next_at_;
     std::optional<base::TimePoint> data_since_;
+    std::optional<base::TimePoint> data_at_;
     SearchEffort for_data_ = SearchEffort::none;  // For what has flowed since the last search.
     RouterPair routers_ = RouterPair::unknown;
     std::uint32_t searches_ = 0;

@@ -38,7 +38,7 @@ std::string trouble_of(const SeedRow& seed) {
     switch (seed.state) {
         case SeedState::live: return who + " is in the mesh";
         case SeedState::silent: {
-            const std::string cause = cause_of(seed.obstacle);
+            const std::string cause = seed.has_left ? "it was stopped, and said goodbye" : cause_of(seed.obstacle);
             return who + " does not answer at " + place_of(seed) + (cause.empty() ? "" : " (" + cause + ")");
         }
         case SeedState::wrong_key: return "a node with another key than " + who + " answers at " + place_of(seed);
@@ -65,11 +65,15 @@ std::string advice_for(SeedState state) {
     }
 }
 
-std::string advice_for_silence(const HealthBoard& board) {
+bool is_unexplained(const SeedRow& seed) {
+    return seed.state == SeedState::silent && !seed.has_left;
+}
+
+// The rest of a sentence, or empty.
+std::string relay_trouble(const HealthBoard& board) {
     for (const telemetry::HealthIssue& issue : board.issues())
-        if (issue.code == HealthCode::relay_unreachable)
-            return "; if it runs, a firewall may drop UDP on the way; and " + issue.text;
-    return kNewTicket;
+        if (issue.code == HealthCode::relay_unreachable) return "; and " + issue.text;
+    return {};
 }
 
 void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<HealthCode> except = {}) {
@@ -136,7 +140,7 @@ void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::Time
         board.clear(HealthCode::fabric_cut_off);
         return;
     }
-    const bool is_silent = std::ranges::count(seeds, SeedState::silent, &SeedRow::state) > 0;
+    const bool is_silent = std::ranges::any_of(seeds, is_unexplained);
     board.raise(HealthCode::fabric_cut_off, {},
                 "this gateway reaches no other mesh, and it goes on trying: " + troubles_of(seeds) +
                     (is_silent ? kNewTicket : ""),
@@ -210,15 +214,17 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     join_state_ = now - *alone_since_ < kAloneGrace ? JoinState::joining : JoinState::alone;
     if (join_state_ == JoinState::joining) return;
     if (!seeds.empty()) {
-        const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
+        const std::string relay = relay_trouble(board);
         // Where several members fell silent together, no seed is to blame.
-        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
+        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_unexplained);
         std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
-        text += is_cut_off
-                    ? ": if they still run, this host is cut off from them, as by a firewall; it goes on trying: "
-                    : ", and it goes on trying: ";
+        text += is_cut_off ? ": if they still run, this host is cut off from them, as by a firewall or the loss of a "
+                             "relay; it goes on trying: "
+                           : ", and it goes on trying: ";
         text += troubles_of(seeds);
-        if (!is_cut_off && std::ranges::any_of(seeds, is_silent)) text += advice_for_silence(board);
+        if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
+            text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
+        if (std::ranges::count(seeds, SeedState::silent, &SeedRow::state) > 0) text += relay;
         board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
         return;
     }

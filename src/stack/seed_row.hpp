@@ -30,6 +30,7 @@ struct SeedRow {
     std::optional<base::TimePoint> missed_since;  // It was named, or lost; absent: it is live.
     std::string refusal{};                        // Why it refuses this node, if it said so.
     ObstacleKind obstacle = ObstacleKind::none;   // Why it is silent.
+    bool has_left = false;                        // It is silent since it said goodbye.
 };
 
 }  // namespace grapevine::stack

@@ -31,6 +31,11 @@ void judge(SeedRow& row, const History& history) {
         row.state = SeedState::refused;
     } else if (settled_as(history, AddressFate::wrong_peer, since)) {
         row.state = SeedState::wrong_key;
+    } else if (const HistoryEvent* end = last_end(history)) {
+        const auto is_return = [&](const HistoryEvent& event) {
+            return event.kind == HistoryKind::joined && event.last > end->last;
+        };
+        row.has_left = end->kind == HistoryKind::left && std::ranges::none_of(history.events, is_return);
     }
 }
 

@@ -63,16 +63,17 @@ bool was_refused(const History& history) {
     return std::ranges::count(history.tried, AddressFate::nobody_listens, &TriedAddress::fate) > 0;
 }
 
-Obstacle obstacle_to_former_member(const History& history) {
-    const HistoryEvent* end = last_end(history);
-    const bool was_silent = end != nullptr && (end->kind == HistoryKind::died || end->kind == HistoryKind::stale);
-    return {was_silent && !was_refused(history) ? ObstacleKind::fell_silent : ObstacleKind::none, {}};
-}
-
 bool has_relay(const std::vector<WhyAddress>& addresses) {
     return std::any_of(addresses.begin(), addresses.end(), [](const WhyAddress& address) {
         return std::holds_alternative<wire::RelayUrl>(address.candidate.addr);
     });
+}
+
+Obstacle obstacle_to_former_member(const Why& why) {
+    const HistoryEvent* end = last_end(*why.history);
+    const bool was_silent = end != nullptr && (end->kind == HistoryKind::died || end->kind == HistoryKind::stale);
+    if (!was_silent || was_refused(*why.history)) return {};
+    return {has_relay(why.addresses) ? ObstacleKind::relay_silent : ObstacleKind::fell_silent, {}};
 }
 
 // The likely cause if a peer that runs answers at none of these addresses.
@@ -223,7 +224,7 @@ Obstacle Stack::Impl::obstacle_to_dials(const Why& why, base::TimePoint now) con
 
 Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const {
     if (why.acquaintance == Acquaintance::self) return {};
-    if (why.acquaintance == Acquaintance::gone) return obstacle_to_former_member(*why.history);
+    if (why.acquaintance == Acquaintance::gone) return obstacle_to_former_member(why);
     const auto active = peer_paths_.active(id);
     if (!active) return obstacle_to_dials(why, now);
     Obstacle silent{cause_of_silence(why.addresses, node_.address_book().own()), {}};
@@ -241,7 +242,8 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     if (node_.observed().all().empty()) return {ObstacleKind::no_udp, {}};
     const paths::PathSearch& search = *peer_paths_.search(id);
     if (search.routers() == paths::RouterPair::both_symmetric) return {ObstacleKind::random_ports, {}};
-    if (search.searches() == 0 && !search.due()) return {ObstacleKind::idle, {}};
+    const bool is_idle = !search.due() && search.data_at() < now - kQuietMax;
+    if (search.searches() == 0 && is_idle) return {ObstacleKind::idle, {}};
     if (!peer_paths_.speaks(id)) return {ObstacleKind::other_program, {}};
     if (why.guess && why.guess->state == paths::GuessState::hopeless) return {ObstacleKind::random_ports, {}};
     if (why.guess && why.guess->state == paths::GuessState::running) return {ObstacleKind::guessing, {}};
@@ -253,7 +255,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
                                      return in_use && paths::is_relayed(*in_use);
                                  });
     if (are_all_relayed && udp() != UdpState::works) return {ObstacleKind::no_udp, {}};
-    if (!search.due()) return {ObstacleKind::idle, {}};
+    if (is_idle) return {ObstacleKind::idle, {}};
     Obstacle closed{ObstacleKind::closed, {}};
     for (const WhyPath& path : why.paths)
         if (path.row.asked_at && !path.row.answered_at && !path.is_predicted) closed.tried.push_back(path.remote_text);

@@ -41,6 +41,9 @@ std::string udp_text(const object& answer) {
     const std::uint64_t relayed = number_in(*peers, "relayed");
     if (!answer.contains("udp"))
         return "unknown: no peer is reached directly, and no relay has been asked over UDP yet";
+    if (direct + relayed == 0)
+        return std::string("unknown without a neighbour; when it was last tried, ") +
+               (flag_in(answer, "udp") ? "it worked" : "nobody answered");
     if (!flag_in(answer, "udp"))
         return "no: neither the relay nor any peer answered over UDP, so it was blocked here or there; it is tried "
                "again when data flows, or within ten minutes";

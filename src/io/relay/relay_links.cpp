@@ -318,7 +318,7 @@ std::vector<RelayRow> RelayLinks::rows() const {
         RelayRow row;
         row.url = candidate.url;
         row.home = candidate.url == home_;
-        row.spare = candidate.kept && !row.home;
+        row.spare = candidate.kept && home_ && !row.home;
         row.latency = candidate.latency;
         rows.push_back(std::move(row));
     }
