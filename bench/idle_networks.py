@@ -32,7 +32,7 @@ def real(options, network, members):
     with tempfile.TemporaryDirectory() as home, Internet(Path(home)) as internet:
         hosts = [internet.host(NETWORKS[n % 4] if network == "mixed" else network) for n in range(members)]
         hosts.insert(0, internet.closed_mesh(hosts))
-        time.sleep(options.settle)
+        time.sleep(options.settle + 2 * members)  # Each reports that its load has fallen, about one a second.
         handshakes = lambda: [(answer(host, "status")["counters"]["quic.handshakes_started"], time.monotonic()) for host in hosts]
         first, before = handshakes(), [totals(host) for host in hosts]
         time.sleep(options.seconds)
@@ -57,7 +57,7 @@ def main():
     parser.add_argument("--simulated", action="store_true")
     parser.add_argument("--members", type=int, nargs="+", default=[10, 100])
     parser.add_argument("--networks", nargs="+", choices=NETWORKS, default=NETWORKS)
-    parser.add_argument("--settle", type=int, default=90, help="seconds before the measurement (default 90)")
+    parser.add_argument("--settle", type=int, default=90, help="seconds before the measurement (default 90), and 2 more for each real member")
     parser.add_argument("--seconds", type=int, default=60)
     options = parser.parse_args()
     if not options.simulated:

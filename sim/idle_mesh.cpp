@@ -1,8 +1,17 @@
 #include "sim/idle_mesh.hpp"
 
+#include <algorithm>
+
 #include "sim/sites.hpp"
 
 namespace grapevine::sim {
+
+namespace {
+
+constexpr base::Duration kJoinEvery = std::chrono::milliseconds(100);
+constexpr base::Duration kAllJoinWithin = std::chrono::seconds(10);
+
+}  // namespace
 
 IdleMesh::IdleMesh(std::size_t members, MemberNetwork network, std::uint64_t seed) : world({}, seed) {
     world.add({"farm", "hub", {}, {}, {}, {}, public_addr(kHub)});
@@ -11,7 +20,7 @@ IdleMesh::IdleMesh(std::size_t members, MemberNetwork network, std::uint64_t see
     world.start(kHub);
     for (std::size_t member = 0; member < members; ++member) {
         add_member(network == MemberNetwork::mixed ? static_cast<MemberNetwork>(member % 4) : network);
-        owner.run_for(std::chrono::milliseconds(100));
+        owner.run_for(std::min(kJoinEvery, kAllJoinWithin / static_cast<std::int64_t>(members)));
     }
 }
 

@@ -60,6 +60,29 @@ TEST_P(IdleNetworks, ComeToRestWithoutTheirSeedRelayAndIssuer) {
     expect_rest(mesh, 15, 3000);
 }
 
+// The core has about five times what the mesh needs at rest, so gossip falls behind by more than the staleness.
+TEST(IdleMesh, ComesToRestAfterAMassJoinOnAStarvedCore) {
+    IdleMesh mesh(0, MemberNetwork::symmetric);
+    const std::size_t core = mesh.world.add_core({150us, 1ms});
+    for (int member = 0; member < 80; ++member, mesh.owner.run_for(100ms))
+        mesh.world.set_core(mesh.add_member(MemberNetwork::symmetric), core);
+    mesh.owner.run_for(5min);
+    EXPECT_LE(mesh.measure(1min).member.bytes_per_second, 1500);
+    for (std::size_t node = 0; node < mesh.world.size(); ++node)
+        EXPECT_EQ(mesh.world.stack(node).node().directory_size(), mesh.world.size()) << node;
+}
+
+TEST(IdleMesh, MembersBlameNoFirewallForAHubThatWasStopped) {
+    IdleMesh mesh(4, MemberNetwork::symmetric);
+    mesh.owner.run_for(30s);
+    mesh.world.leave(IdleMesh::kHub);
+    mesh.owner.run_for(2min);
+    const std::string issues = issues_in(mesh);
+    EXPECT_NE(issues.find("said goodbye"), std::string::npos) << issues;
+    EXPECT_EQ(issues.find("firewall"), std::string::npos) << issues;
+    EXPECT_EQ(name(mesh.world.stack(1).why(mesh.world.id(2).hex(), mesh.world.now()).obstacle.kind), "relay_silent");
+}
+
 TEST(IdleMesh, ComesToRestOnSlowLinks) {
     IdleMesh mesh(kIdleMembers, MemberNetwork::mixed);
     for (std::size_t node = 1; node <= kIdleMembers; node += 2)

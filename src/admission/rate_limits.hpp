@@ -36,7 +36,7 @@ enum class FrameClass : std::uint8_t {
     revocations,     // Each may cost a verification, and nobody needs to say one often.
     lookup,          // Where somebody is.
     watch,           // A stream by which a whole directory is told.
-    doubtful,  // Signed messages of gossip that the directory has no use for, and that are passed on all the same.
+    doubtful,  // Signed messages of gossip that the directory has no use for.
     count_,
 };
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);

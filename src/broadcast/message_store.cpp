@@ -41,20 +41,24 @@ const wire::Gossip* MessageStore::find(const MessageId& id, TimePoint now) const
 }
 
 void MessageStore::insert(wire::Gossip message, TimePoint now) {
+    const MessageId id = message.id;
+    if (message.content.size() <= limits_.cached_bytes_max) return insert(id, std::move(message), now);
+    ++cached_dropped_;
+    insert_id(id, now);
+}
+
+void MessageStore::insert(const MessageId& id, std::optional<wire::Gossip> message, TimePoint now) {
     expire(now);
-    const bool fits = message.content.size() <= limits_.cached_bytes_max;
-    const std::size_t bytes = fits ? message.content.size() : 0;
+    const std::size_t bytes = message ? message->content.size() : 0;
     make_room(bytes);
     if (seen_.size() >= limits_.seen_ids_max) {
         pop_seen();
         ++seen_dropped_;
     }
-    numbers_.emplace(message.id, ++inserted_);
-    seen_.push_back({message.id, now});
+    numbers_.emplace(id, ++inserted_);
+    seen_.push_back({id, now});
     cached_bytes_ += bytes;
-    cached_dropped_ += fits ? 0 : 1;
-    cache_.push_back(
-        {fits ? std::optional(std::move(message)) : std::nullopt, now, {ledger_, telemetry::Kind::gossip_message}});
+    cache_.push_back({std::move(message), now, {ledger_, telemetry::Kind::gossip_message}});
 }
 
 std::vector<wire::Announcement> MessageStore::recent(Duration age, std::size_t count, TimePoint now) const {

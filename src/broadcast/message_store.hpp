@@ -52,6 +52,7 @@ public:
     // Records an id and its message; the id is not `seen`. If the message alone exceeds the limit of bytes, only the id
     // is kept.
     void insert(wire::Gossip message, TimePoint now);
+    void insert_id(const MessageId& id, TimePoint now) { insert(id, std::nullopt, now); }
 
     // The latest messages that are not older than `age`, at most `count`, oldest first.
     [[nodiscard]] std::vector<wire::Announcement> recent(Duration age, std::size_t count, TimePoint now) const;
@@ -72,12 +73,13 @@ private:
         TimePoint at;
     };
     struct Cached {
-        std::optional<wire::Gossip> message;  // Absent: too large.
+        std::optional<wire::Gossip> message;  // Absent: too large, or only its id is kept.
         TimePoint at;
         telemetry::LedgerEntry ledger_entry;
     };
     // How many messages came after this one.
     [[nodiscard]] std::optional<std::size_t> newer_than(const MessageId& id) const;
+    void insert(const MessageId& id, std::optional<wire::Gossip> message, TimePoint now);
     void make_room(std::size_t bytes);
     void pop_seen();
     void pop_cached();

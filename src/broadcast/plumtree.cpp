@@ -109,6 +109,17 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, base::Now now,
     accept(from, std::move(message), now, out);
 }
 
+// With a false id, a peer could suppress any message.
+void Plumtree::ignore(const wire::Gossip& message, TimePoint now) {
+    ++quality_.payload_received;
+    if (id_of(message.content) != message.id) {
+        ++counters_.spoofed;
+        return;
+    }
+    missing_.take(message.id);
+    if (!store_.seen(message.id, now)) store_.insert_id(message.id, now);
+}
+
 // Answered even when the link is lazy already: then the sender does not know yet.
 void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
     ++quality_.duplicates;

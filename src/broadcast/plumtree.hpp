@@ -166,6 +166,9 @@ public:
     // Refused with ErrorCode::invalid when the content is larger than content_max().
     base::Result<Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::Now now, Effects& out);
     void on_message(const EndpointId& from, wire::BroadcastMessage message, base::Now now, Effects& out);
+    // In place of on_message, for a message that nobody needs any more. It is not delivered, forwarded or asked for
+    // again, like one that gossipsub's validators ignore.
+    void ignore(const wire::Gossip& message, TimePoint now);
     void on_neighbor_up(const EndpointId& peer, NeighborRole role, base::Now now, Effects& out);
     void on_neighbor_down(const EndpointId& peer);
 

@@ -114,6 +114,24 @@ TEST_F(PlumtreeTest, ASpoofedIdIsDroppedAndItsSendersLinkKept) {  // Invariant 1
     EXPECT_EQ(receive(1, gossip("hi", 0)).size(), 2U);
 }
 
+TEST_F(PlumtreeTest, AnIgnoredMessageIsNeitherAskedForNorOffered) {
+    make();
+    up({1, 2});
+    receive(1, wire::IHave{{{id_of("old"), Round{3}}}});
+    tree_->ignore(gossip("old", 1), at(0s));
+    receive(2, wire::IHave{{{id_of("old"), Round{3}}}});
+    up({3});
+    EXPECT_TRUE(deadline(1s).empty());
+}
+
+TEST_F(PlumtreeTest, IgnoringAMessageWithAFalseIdSuppressesNoOther) {
+    make();
+    wire::Gossip forged = gossip("old", 1);
+    forged.id = id_of("new");
+    tree_->ignore(forged, at(0s));
+    EXPECT_EQ(receive(1, gossip("new", 1)), Effects{deliver("new", 1, forged.scope)});
+}
+
 TEST_F(PlumtreeTest, AnAnnouncedMessageIsAskedForAnnouncerAfterAnnouncer) {  // Invariant 4.
     make();
     up({1, 2});

@@ -47,6 +47,11 @@ bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
     return accused.unverified_accusations >= kUnverifiedAccusationsMax && !has_standing(accuser, accused);
 }
 
+// A digest of another incarnation must reach its author, which may have a twin or a clock that is behind.
+bool is_superseded(const wire::HeaderPeek& header, const wire::Digest& known) {
+    return header.started_unix_ms == known.started_unix_ms && header.sequence < known.sequence;
+}
+
 ValidationResult validation_of(Refusal refusal) {
     switch (refusal) {
         case Refusal::duplicate:
@@ -71,8 +76,10 @@ ValidationResult Directory::validate(base::ByteView envelope, base::TimePoint no
         if (signed_message) return ValidationResult::good;
         refusal = refusal_of(signed_message.error().fault);
     }
-    const ValidationResult validity = validation_of(*refusal);
-    if (validity == ValidationResult::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
+    const Entry* known = *refusal == Refusal::not_newer ? table_.find(seen->signer) : nullptr;
+    const bool is_old = known != nullptr && is_superseded(*seen, known->digest());
+    const ValidationResult validity = is_old ? ValidationResult::superseded : validation_of(*refusal);
+    if (is_old || validity == ValidationResult::junk) ++counters_.refused[static_cast<std::size_t>(*refusal)];
     return validity;
 }
 

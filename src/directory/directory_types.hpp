@@ -162,8 +162,9 @@ std::string_view name(Refusal refusal);
 // Whether gossip should pass a signed message on.
 enum class ValidationResult : std::uint8_t {
     good,
-    doubtful,  // Useless here, but honest nodes send some: old, of somebody unknown, or of a later release.
-    junk,      // Forged, for another mesh, or beyond its author's limit.
+    doubtful,    // Useless here, but honest nodes send some: of somebody unknown or gone, or of a later release.
+    superseded,  // A digest of which a newer one is known. In an overloaded mesh these would crowd out the news.
+    junk,        // Forged, for another mesh, or beyond its author's limit.
 };
 
 struct Accuser {

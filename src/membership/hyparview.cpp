@@ -125,7 +125,8 @@ void HyParView::on(const EndpointId& from, const wire::Join& message, TimePoint 
     if (is_sparing && had_room) return send_shuffle_reply(from, config_.shuffle_passive_view_count, out);
     const bool oversize = message.data && message.data->size() > kPeerDataBytesMax;
     const wire::PeerInfo newcomer{from, oversize ? std::nullopt : message.data};
-    for (const EndpointId& peer : is_sparing ? views_.active().sample(rng_, kOwnerWalks) : active())
+    const auto only = is_sparing ? next_hop(from, from) : std::nullopt;
+    for (const EndpointId& peer : only ? std::vector{*only} : active())
         if (peer != from) send(peer, wire::ForwardJoin{newcomer, config_.active_random_walk_length}, out);
 }
 

@@ -36,8 +36,8 @@
 // - Eviction is not purely random (eviction.hpp). Each host has a budget of joins and forwarded walks
 //   (base/strangers.hpp). A peer over it is sent other contacts and disconnected.
 // - With Growth::by_owner, a contact with room up to active_view_max accepts a newcomer, names a few peers, and starts
-//   no walk. A full one starts up to kOwnerWalks. The owner knows all members, and fills the view with ask_for_room;
-//   the refill timer serves only a node without neighbours. Evictions are then rare.
+//   no walk. A full one starts a single walk, because each walk in a full overlay ends with an eviction. The owner
+//   knows all members, and fills the view with ask_for_room; the refill timer serves only a node without neighbours.
 // - All tables and peer data are bounded; see the limits below and in views.hpp.
 
 #include <array>
@@ -75,9 +75,6 @@ inline constexpr std::size_t kPartedMax = 32;
 inline constexpr std::size_t kFormerMax = 16;
 // Requests that timed out, and whose answers may still come. Full: the oldest is forgotten.
 inline constexpr std::size_t kOverdueMax = 16;
-
-// With as many, a mass join through one contact fills the views without overfilling them.
-inline constexpr std::size_t kOwnerWalks = 3;
 
 // How a newcomer gets further neighbours.
 enum class Growth : std::uint8_t { by_walks, by_owner };

@@ -113,12 +113,12 @@ TEST_F(HyParViewTest, APoliteRequestGetsASpareLinkOrARefusal) {
     EXPECT_EQ(sent<wire::Disconnect>(ask(9)).size(), 1U);
 }
 
-TEST_F(HyParViewTest, WhereTheOwnerFillsTheViewsOnlyAFullContactStartsWalks) {
+TEST_F(HyParViewTest, WhereTheOwnerFillsTheViewsOnlyAFullContactStartsAWalk) {
     make({.growth = Growth::by_owner});
     for (std::uint8_t n = 1; n <= Config{}.active_view_max; ++n)
         EXPECT_TRUE(sent<wire::ForwardJoin>(receive(n, wire::Join{kNoAddress})).empty());
     EXPECT_EQ(view_->counters().evictions, 0U);
-    EXPECT_GE(sent<wire::ForwardJoin>(receive(20, wire::Join{kNoAddress})).size(), kOwnerWalks - 1);
+    EXPECT_EQ(sent<wire::ForwardJoin>(receive(20, wire::Join{kNoAddress})).size(), 1U);
     EXPECT_TRUE(view_->is_active(peer(20)));
 }
 

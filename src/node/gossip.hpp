@@ -67,6 +67,10 @@ public:
 
     void on_message(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message, base::Now now,
                     GossipEffects& out);
+    // See broadcast::Plumtree::ignore. The topic must be subscribed.
+    void ignore(const base::TopicId& topic, const wire::Gossip& message, base::TimePoint now) {
+        topics_.at(topic).ignore(message, now);
+    }
     // The last connection to the peer is gone, or dialling it failed.
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, GossipEffects& out);
     // The same for one topic alone: it must not, or cannot, be spoken with the peer.

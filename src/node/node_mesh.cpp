@@ -211,8 +211,9 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
 
 void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {
     // The first neighbour makes a new digest. It would fetch this one, too, and pass it on.
-    if (signed_message.cause == directory::Cause::first && mesh_neighbors().empty())
-        return tracer_.broadcast_done(signed_message);
+    const bool is_digest =
+        signed_message.cause >= directory::Cause::first && signed_message.cause <= directory::Cause::urgent;
+    if (is_digest && mesh_neighbors().empty()) return tracer_.broadcast_done(signed_message);
     const auto receipt =
         gossip_.broadcast(mesh_->topic, signed_message.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
     if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
@@ -398,6 +399,7 @@ void Node::mesh_deadline() {
     mesh_->seeds.on_deadline(now_, joins);
     post_seeds(mesh_->topic, joins);
     std::vector<paths::TryRemembered> tries;
+    mesh_->remembered.set_members(mesh_->directory.size());
     mesh_->remembered.on_deadline(now_, tries);
     for (const auto& attempt : tries)
         join_via(mesh_->topic, attempt.peer, paths::AddressSource::remembered);

@@ -47,6 +47,8 @@ bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& to
     const directory::ValidationResult validity =
         owner != nullptr ? owner->validate_gossip(content) : mesh_->directory.validate(content, now_);
     if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, admission::FrameClass::doubtful);
+    if (validity == directory::ValidationResult::superseded && is_within_rate(from, admission::FrameClass::doubtful))
+        gossip_.ignore(topic, *gossip, now_);
     return validity == directory::ValidationResult::good;
 }
 

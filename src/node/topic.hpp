@@ -47,6 +47,7 @@ public:
     base::Result<broadcast::Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
                                                TopicEffects& out);
     void on_message(const base::EndpointId& from, wire::TopicMessage message, base::Now now, TopicEffects& out);
+    void ignore(const wire::Gossip& message, base::TimePoint now) { broadcast_.ignore(message, now); }
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
     void quit(base::TimePoint now, TopicEffects& out);
 

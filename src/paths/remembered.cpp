@@ -62,14 +62,20 @@ void RememberedPeers::on_new_address(base::TimePoint now) {
     due_ = std::min(due_, next_try(now));
 }
 
-void RememberedPeers::on_deadline(base::TimePoint now, std::vector<TryRemembered>& out) {
+bool RememberedPeers::takes_turn(base::Now now) {
+    const std::size_t wanted = config_.seekers * missed(now);
+    const std::size_t offered = members_ * static_cast<std::size_t>(now.multiplier);
+    return connectivity_ == Connectivity::isolated || wanted >= offered || rng_.index(offered) < wanted;
+}
+
+void RememberedPeers::on_deadline(base::Now now, std::vector<TryRemembered>& out) {
     if (peers_.empty() || now < due_) return;
-    if (Peer* peer = choose(now)) {
+    if (Peer* peer = choose(now); peer == nullptr) {  // Those who were sought are found or forgotten.
+        sought_until_ = now;
+    } else if (takes_turn(now)) {
         ++counters_.tried;
         ++peer->tries;
         out.push_back(TryRemembered{peer->addr});
-    } else {  // Those who were sought are found or forgotten.
-        sought_until_ = now;
     }
     due_ = next_try(now);
 }

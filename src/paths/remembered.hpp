@@ -18,6 +18,9 @@
 //  4. Among the peers with the fewest attempts, the next is a random one of the `choice` most recently alive. So every
 //     peer gets a turn, and a thousand nodes do not all dial the same one.
 //  5. Peers do not expire, because a mesh may be off for weeks. Beyond peers_max, the least recently alive is dropped.
+//  6. Nodes with neighbours share the search, as in Serf: each skips so many turns that about `seekers` members try a
+//     lost peer in each interval. An overloaded node skips more. Otherwise all would join a member that only seemed
+//     lost, and the evictions would make further members seem so.
 
 #include <cstdint>
 #include <map>
@@ -27,7 +30,7 @@
 
 #include "base/ids.hpp"
 #include "base/rng.hpp"
-#include "base/time.hpp"
+#include "base/timeout.hpp"
 #include "paths/known_peers.hpp"
 #include "paths/seeds.hpp"
 #include "telemetry/ledger.hpp"
@@ -45,6 +48,7 @@ struct RememberedConfig {
     double growth = 0.5;           // Of the time since the last loss.
     double growth_isolated = 0.1;  // Of the time without a neighbour.
     std::size_t choice = 8;
+    std::size_t seekers = 8;  // Our own choice. Serf has one, but not every member can reach a peer behind a NAT.
 };
 
 // Dial this peer; if it answers, treat it as a seed that answered.
@@ -73,7 +77,8 @@ public:
     // This machine has another address: a node without neighbours tries everybody anew, as after a restart.
     void on_new_address(base::TimePoint now);
 
-    void on_deadline(base::TimePoint now, std::vector<TryRemembered>& out);
+    void set_members(std::size_t members) { members_ = members; }
+    void on_deadline(base::Now now, std::vector<TryRemembered>& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     // Everybody, who was alive last first.
@@ -97,6 +102,7 @@ private:
     void put(Peer peer);
     void displace_oldest();
     [[nodiscard]] bool is_wanted(const Peer& peer, base::TimePoint now) const;
+    [[nodiscard]] bool takes_turn(base::Now now);
     [[nodiscard]] Peer* choose(base::TimePoint now);
     [[nodiscard]] base::Duration period(base::TimePoint now) const;
     [[nodiscard]] base::TimePoint next_try(base::TimePoint now);
@@ -105,6 +111,7 @@ private:
     base::Rng& rng_;
     telemetry::Ledger& ledger_;
     Connectivity connectivity_ = Connectivity::isolated;
+    std::size_t members_ = 1;  // Of the mesh.
     std::map<base::EndpointId, Peer> peers_;
     base::TimePoint lost_at_;       // The last time that somebody was lost, or the start.
     base::TimePoint isolated_at_;   // Since when there is no neighbour.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -25,6 +26,20 @@ TEST(Remembered, NobodyCostsNoTimer) {
     EXPECT_EQ(m.peers.next_deadline(), std::nullopt);
     m.peers.remember({id(1), {}}, at(0s));  // No address, nothing to try.
     EXPECT_EQ(m.peers.next_deadline(), std::nullopt);
+}
+
+TEST(Remembered, TheMembersOfALargeMeshShareTheSearch) {
+    Memory m;
+    const auto tries_in_1000_turns = [&] {
+        for (int turn = 0; turn < 1000; ++turn)
+            m.peers.on_deadline(*m.peers.next_deadline(), m.out);
+        return static_cast<double>(std::exchange(m.out, {}).size());
+    };
+    m.peers.set_members(10 * RememberedConfig{}.seekers);
+    m.peers.remember(endpoint(1), at(0s));
+    EXPECT_EQ(tries_in_1000_turns(), 1000) << "a node without neighbours relies on nobody";
+    m.peers.set_connectivity(Connectivity::connected, *m.peers.next_deadline());
+    EXPECT_NEAR(tries_in_1000_turns(), 100, 30);
 }
 
 TEST(Remembered, OneIsTriedAboutEveryThirtySecondsUntilForgotten) {

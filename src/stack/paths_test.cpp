@@ -115,7 +115,7 @@ INSTANTIATE_TEST_SUITE_P(Paths, NatPairs,
 // The hard router is on either side: who begins makes no difference.
 class GuessedPorts : public PathsTest, public ::testing::WithParamInterface<Pair> {
 protected:
-    GuessedPorts() : PathsTest(2) {}  // With one seed in fifty, all guesses miss.
+    GuessedPorts() : PathsTest(3) {}  // With one seed in fifty, all guesses miss.
 };
 
 TEST_P(GuessedPorts, LeadThroughARouterThatDrawsThem) {
