@@ -123,7 +123,7 @@ def the_only_issuer_is_stolen(home):
         assert db.members()[gone.id]["state"] == "removed", "what it decided before the theft stands"
         certificate = desk.say("mesh", "delegate", "--authority", authority, "--id", db.id, "--types", "db,job")
         assert desk.program.end() == 0
-        cli.wait_until(lambda: "runs on until" in db.issues().get("no_issuer", ""), 20, "health says how long that will do")
+        cli.wait_until(lambda: "stay admitted until" in db.issues().get("no_issuer", ""), 20, "health says how long that will do")
         db.say("mesh", "delegate", certificate)
         cli.wait_until(lambda: "no_issuer" not in db.issues(), 10, "there is an issuer again")
         assert db.run("invite", "--type", "desk")[0] == 5

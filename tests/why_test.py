@@ -48,7 +48,7 @@ def of_a_pair(home, gateway, broker):
 
 def of_nobody(home, gateway):
     told = answer(home, "--node", gateway["name"], "mesh1.broker.ffffff", code=4)
-    assert (told["acquaintance"], told["verdict"]) == ("unknown", "never heard of"), told
+    assert (told["acquaintance"], told["verdict"]) == ("unknown", "not heard of since this node's start"), told
     code, _, _ = cli.run(home, "send", "--node", gateway["name"], "--timeout", "1", "mesh8.broker", "lost")
     assert code != 0
     told = answer(home, "--node", gateway["name"], "mesh8.broker")  # There is something to tell.

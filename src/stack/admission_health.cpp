@@ -98,8 +98,8 @@ void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
                        ", and its tickets end then; fetch the authority's file, and type 'grapevine mesh delegate'");
     set(HealthCode::no_issuer, "",
         "no issuer of mesh " + mesh_ +
-            " is there, so nobody can join and no ticket is renewed; the mesh runs on until " + news.text +
-            ", when the first ticket expires. Start an issuer, or make another (grapevine mesh delegate)");
+            " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until " +
+            news.text + ", when the first ticket expires. Start an issuer, or make another (grapevine mesh delegate)");
 }
 
 // Who closes a connection says only that; whoever is greeted next says why, to a node that shows a ticket.

@@ -28,7 +28,8 @@ constexpr const char* kNewTicket =
 std::string place_of(const SeedRow& seed) {
     if (seed.addrs.empty()) return "an unknown address";
     const std::size_t more = seed.addrs.size() - 1;
-    return paths::text_of(seed.addrs.front()) +
+    const auto direct = std::ranges::find_if_not(seed.addrs, paths::is_relayed);
+    return paths::text_of(direct == seed.addrs.end() ? seed.addrs.front() : *direct) +
            (more == 0 ? "" : " and " + std::to_string(more) + " more address" + (more == 1 ? "" : "es"));
 }
 
@@ -38,14 +39,15 @@ std::string trouble_of(const SeedRow& seed) {
     switch (seed.state) {
         case SeedState::live: return who + " is in the mesh";
         case SeedState::silent: {
-            const std::string cause = seed.has_left ? "it was stopped, and said goodbye" : cause_of(seed.obstacle);
+            const std::string cause =
+                seed.has_left ? "it said goodbye, and was not heard since" : cause_of(seed.obstacle);
             return who + " does not answer at " + place_of(seed) + (cause.empty() ? "" : " (" + cause + ")");
         }
         case SeedState::wrong_key: return "a node with another key than " + who + " answers at " + place_of(seed);
         case SeedState::refused: break;
     }
     return who + " answers at " + place_of(seed) + " and does not take this node into its mesh" +
-           (seed.refusal.empty() ? "; it may be of another mesh" : ": " + seed.refusal);
+           (seed.refusal.empty() ? "; it may be of another mesh, or the path to it congested" : ": " + seed.refusal);
 }
 
 std::string troubles_of(const std::vector<SeedRow>& seeds) {
@@ -195,9 +197,10 @@ void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimeP
     for (std::size_t i = 0; i < std::min(members.size(), kMembersTold); ++i)
         names += (i == 0 ? "" : ", ") + stack.node().name_of(members[i]);
     if (members.size() > kMembersTold) names += " and " + std::to_string(members.size() - kMembersTold) + " more";
+    const std::string relay = relay_trouble(board);
     board.raise(HealthCode::no_relay, {},
-                "this node cannot reach " + names + ": all are behind NATs or firewalls, and no relay is known; " +
-                    std::string(kServeRelay),
+                "this node cannot reach " + names + ": all are behind NATs or firewalls" +
+                    (relay.empty() ? ", and no relay is known; " + std::string(kServeRelay) : relay),
                 now);
 }
 
@@ -215,16 +218,17 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     if (join_state_ == JoinState::joining) return;
     if (!seeds.empty()) {
         const std::string relay = relay_trouble(board);
+        const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
         // Where several members fell silent together, no seed is to blame.
-        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_unexplained);
+        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
         std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
-        text += is_cut_off ? ": if they still run, this host is cut off from them, as by a firewall or the loss of a "
-                             "relay; it goes on trying: "
+        text += is_cut_off ? ": if they still run, this host is cut off from them, or they need a relay that is down; "
+                             "it goes on trying: "
                            : ", and it goes on trying: ";
         text += troubles_of(seeds);
         if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
             text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
-        if (std::ranges::count(seeds, SeedState::silent, &SeedRow::state) > 0) text += relay;
+        if (std::ranges::any_of(seeds, is_silent)) text += relay;
         board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
         return;
     }

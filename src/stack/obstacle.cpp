@@ -80,7 +80,8 @@ std::string cause_of(ObstacleKind kind) {
         case ObstacleKind::filtered:
             return "if it runs, a NAT or a firewall drops UDP on the way, and it has no relay" + advice;
         case ObstacleKind::relay_silent:
-            return "if it runs, a NAT or a firewall drops UDP on the way, and its relay is down or out of reach";
+            return "if it runs, it is offline, or a NAT or a firewall drops UDP on the way and its relay is down or "
+                   "out of reach";
         case ObstacleKind::other_version: return "it has no address of an IP version that this machine has";
         case ObstacleKind::other_network:
             return "it has only private addresses: if it runs, a NAT or a firewall may be in between";

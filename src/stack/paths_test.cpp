@@ -136,6 +136,17 @@ TEST_P(GuessedPorts, LeadThroughARouterThatDrawsThem) {
     EXPECT_TRUE(ping(b_, a_));
 }
 
+TEST_P(GuessedPorts, CarryNewConnectionsWhileTheRelayIsDown) {
+    build(GetParam().first, GetParam().second);
+    cluster_.run_for(60s);
+    ASSERT_TRUE(become_direct_with_traffic(10s));
+    cluster_.dead_relays.insert(kRelay);
+    for (const auto& [from, to] : {std::pair(a_, b_), std::pair(b_, a_), std::pair(a_, b_)}) {
+        cluster_.run_for(2min);  // Their session ends.
+        EXPECT_TRUE(ping(from, to)) << from;
+    }
+}
+
 INSTANTIATE_TEST_SUITE_P(Paths, GuessedPorts,
                          ::testing::Values(Pair{"PortSymmetric", paths::kPortRestricted, paths::kSymmetric, true},
                                            Pair{"SymmetricPort", paths::kSymmetric, paths::kPortRestricted, true}),

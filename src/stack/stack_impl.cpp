@@ -412,7 +412,7 @@ void Stack::Impl::flush(base::TimePoint now, const std::function<void(const quic
     const bool silent = silence_.holds(now);
     const std::function<void(const quic::Transmit&)> nowhere = [](const quic::Transmit&) {};
     send_probes(silent ? nowhere : sink);
-    endpoint_.flush(now, silent ? nowhere : sink);
+    send_packets(silent ? nowhere : sink);
     pump(now);
 }
 

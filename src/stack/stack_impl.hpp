@@ -194,6 +194,8 @@ private:
     bool on_path_event(const quic::Event& event);
     [[nodiscard]] base::Duration introduce_after(const base::EndpointId& peer) const;
     void help_unanswered();
+    void send_packets(const std::function<void(const quic::Transmit&)>& sink);
+    [[nodiscard]] std::optional<paths::Route> side_route(const base::EndpointId& peer) const;
     void try_harder(const base::EndpointId& peer);
     void seek_paths(const paths::SeekPaths& seek);
     void punch(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh);

@@ -30,8 +30,9 @@ void Stack::Impl::follow_paths(const quic::Connected& event) {
     if (!secret || !stats) return;  // Announced with its early data: it stays on the way by which it came.
     const bool dialled = event.origin == quic::Origin::outgoing;
     const auto keys = wire::probe_keys(*secret, dialled ? wire::ProbeSide::dialled : wire::ProbeSide::accepted);
-    peer_paths_.on_connected(event.connection.value, event.peer, keys, {stats->local, event.remote}, now_,
-                             wants_.paths);
+    const auto side = dialled ? side_route(event.peer) : std::nullopt;
+    const paths::Route route = side && side->remote == event.remote ? *side : paths::Route{stats->local, event.remote};
+    peer_paths_.on_connected(event.connection.value, event.peer, keys, route, now_, wants_.paths);
     const auto kept = paths::is_relayed(event.remote) ? guessing_.kept_path(event.peer) : std::nullopt;
     if (kept) peer_paths_.suggest(event.peer, *kept, now_, wants_.paths);
 }
@@ -377,6 +378,25 @@ void Stack::Impl::send_probes(const std::function<void(const quic::Transmit&)>& 
     for (const paths::SendProbe& probe : std::exchange(probes_, {}))
         sink(quic::Transmit{probe.route.local, probe.route.remote, quic::Ecn::not_ect, probe.datagram, 0,
                             probe.hop_limit});
+}
+
+// The path to the peer, if it begins at a side port.
+std::optional<paths::Route> Stack::Impl::side_route(const base::EndpointId& peer) const {
+    const auto kept = guessing_.kept_path(peer);
+    return kept && peer_paths_.uses_port(peer, kept->local.port) ? kept : std::nullopt;
+}
+
+// A dial knows only remote addresses. To a neighbour, it must leave by the side port that the routers let through.
+void Stack::Impl::send_packets(const std::function<void(const quic::Transmit&)>& sink) {
+    if (guessing_.side_ports().empty()) return endpoint_.flush(now_, sink);
+    std::vector<paths::Route> routes;
+    for (const base::EndpointId& peer : node_.monitored())
+        if (const auto route = side_route(peer)) routes.push_back(*route);
+    endpoint_.flush(now_, [&](quic::Transmit batch) {
+        const auto route = std::ranges::find(routes, batch.remote, &paths::Route::remote);
+        if (batch.local.port == 0 && route != routes.end()) batch.local = route->local;
+        sink(batch);
+    });
 }
 
 void Stack::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {

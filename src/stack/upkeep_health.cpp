@@ -31,7 +31,11 @@ Allowance upkeep_allowed(std::uint64_t members, std::uint64_t occasions) {
 void UpkeepHealth::check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
     judge_askers(stack, board, now);
     if (sampled_at_ && now - *sampled_at_ < kUpkeepWindow) return;
-    judge({stack.traffic(), stack.member_changes(), stack.node().directory_size()}, board, now);
+    // A member that is lost and found again explains nothing: that is what a congested mesh does all the time.
+    std::uint64_t changes = stack.member_changes();
+    for (const auto& [name, value] : stack.named_counters())
+        if (name == "directory.returned") changes -= std::min(changes, 2 * value);
+    judge({stack.traffic(), changes, stack.node().directory_size()}, board, now);
 }
 
 void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& board, base::TimePoint now) {
@@ -39,8 +43,8 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
     sampled_at_ = now;
     const auto spent_on = [&](quic::TrafficClass use) { return sample.traffic[use] - before.traffic[use]; };
     const quic::Usage spent = sample.traffic.upkeep() - before.traffic.upkeep();
-    const Allowance allowed = upkeep_allowed(
-        sample.members, sample.member_changes - before.member_changes + spent_on(quic::TrafficClass::data).handshakes);
+    const std::uint64_t changes = sample.member_changes - std::min(sample.member_changes, before.member_changes);
+    const Allowance allowed = upkeep_allowed(sample.members, changes + spent_on(quic::TrafficClass::data).handshakes);
     if (spent.handshakes <= allowed.handshakes && spent.bytes() <= allowed.bytes) {
         windows_above_ = 0;
         board.clear(telemetry::HealthCode::upkeep_high);
@@ -53,7 +57,8 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
                     std::to_string(spent.bytes() / 1000) + " kB on upkeep in the last minute, mostly for " +
                     (is_for_paths ? "paths" : "membership") + ". That is far more than a mesh of " +
                     std::to_string(sample.members) +
-                    " needs: look for links that keep failing with 'grapevine ls --watch' and 'grapevine netcheck'",
+                    " needs: look for a relay with too thin a link, and for links that keep failing, with 'grapevine "
+                    "ls --watch' and 'grapevine netcheck'",
                 now);
 }
 

@@ -43,7 +43,7 @@ std::string udp_text(const object& answer) {
         return "unknown: no peer is reached directly, and no relay has been asked over UDP yet";
     if (direct + relayed == 0)
         return std::string("unknown without a neighbour; when it was last tried, ") +
-               (flag_in(answer, "udp") ? "it worked" : "nobody answered");
+               (flag_in(answer, "udp") ? "it worked" : "the relay did not answer, but it may have been down");
     if (!flag_in(answer, "udp"))
         return "no: neither the relay nor any peer answered over UDP, so it was blocked here or there; it is tried "
                "again when data flows, or within ten minutes";

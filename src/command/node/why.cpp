@@ -101,7 +101,8 @@ std::string path_text(const object& row) {
         out += guess_text(row);
     else if (flag_in(row, "active"))
         out += flag_in(row, "in_doubt") ? "in use, and in doubt" : "in use";
-    else if (row.contains("answered_ago_ms"))
+    else if (row.contains("answered_ago_ms") &&
+             (!row.contains("asked_ago_ms") || number_in(row, "answered_ago_ms") <= number_in(row, "asked_ago_ms")))
         out += "spare, answered " + ago(number_in(row, "answered_ago_ms"));
     else if (row.contains("asked_ago_ms"))
         out += "no answer, asked " + ago(number_in(row, "asked_ago_ms"));

@@ -14,6 +14,7 @@
 #include "io/control/json.hpp"
 #include "io/control/node_views.hpp"
 #include "stack/why.hpp"
+#include "telemetry/health_codes.hpp"
 #include "wire/gossip.hpp"
 #include "wire/mesh.hpp"
 
@@ -63,7 +64,12 @@ std::string_view source_of(paths::AddressSource source) {
 // A node that has lost everybody cannot tell their death from a failure of its own network.
 std::string doubt_of(const Host& host, const stack::HistoryEvent& end) {
     const bool is_certain = end.kind == stack::HistoryKind::left || end.kind == stack::HistoryKind::expelled;
-    if (is_certain || !host.stack().node().mesh_neighbors().empty()) return {};
+    if (is_certain) return {};
+    if (!host.stack().node().mesh_neighbors().empty()) {
+        const bool lacks_relay = std::ranges::count(host.health().issues(), telemetry::HealthCode::relay_unreachable,
+                                                    &telemetry::HealthIssue::code) > 0;
+        return lacks_relay ? " (a relay is unreachable, so it may only be cut off)" : "";
+    }
     return " (this node has no neighbour left, so it may be cut off itself: see grapevine netcheck)";
 }
 
@@ -124,7 +130,8 @@ std::string verdict_of(const Host& host, const stack::Why& why) {
                    (why.cache->via ? name_anywhere(host, *why.cache->via) : std::string("a gateway")) + " said " +
                    seconds_text(why.cache->as_of) + " ago; " + connection_text(why);
         case stack::Acquaintance::gone: return "not a member any more: " + ending_of(host, why);
-        case stack::Acquaintance::met: return "never a member here, but met; " + connection_text(why);
+        case stack::Acquaintance::met:
+            return "not seen as a member since this node's start, but met; " + connection_text(why);
         case stack::Acquaintance::several:
             return "stands for " + std::to_string(why.fits.size()) + " nodes: " + list_of(host, why.fits);
         case stack::Acquaintance::unknown: break;
@@ -134,7 +141,7 @@ std::string verdict_of(const Host& host, const stack::Why& why) {
         std::replace(verdict.begin(), verdict.end(), '_', ' ');
         return "not known here; a lookup of it ended " + seconds_text(why.cache->as_of) + " ago: " + verdict;
     }
-    return why.history ? "not known here, but messages went to it" : "never heard of";
+    return why.history ? "not known here, but messages went to it" : "not heard of since this node's start";
 }
 
 json::object connection_object(const stack::WhyConnection& row, base::TimePoint now) {
@@ -170,7 +177,7 @@ json::object address_object(const stack::WhyAddress& row, base::TimePoint now) {
                                                        : std::nullopt;
     if (!asked || has_answered || (row.tried && row.tried->at >= *asked)) return out;
     out["tried_ago_ms"] = base::in_ms(now - *asked);
-    out["fate"] = row.path->is_active ? "in_use" : row.path->answered_at ? "answered" : "no_answer";
+    out["fate"] = row.path->is_active ? "in_use" : row.path->answered_at >= asked ? "answered" : "no_answer";
     return out;
 }
 
