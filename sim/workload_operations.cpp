@@ -89,6 +89,7 @@ constexpr std::array kOtherwise{
     Covered{"Topics::withdraw", "tests/topics_test.py: only clients of the control socket go away"},
     Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
     Covered{"Admission::admits_to_relay Stack::on_relay_up Stack::discover_address", "the world, for its relays"},
+    Covered{"Stack::on_relay_queueing", "tests/thin_relay.py: a simulated relay has no queue and no pings"},
     Covered{"Node::set_forwarding Stack::send_state Stack::refuse",
             "tests/forward*_test.py: a simulated node has no TCP sockets"},
     Covered{"Stack::flush_data", "src/io/host_test.cpp: it is flush() without what can wait"},

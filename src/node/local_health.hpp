@@ -3,8 +3,9 @@
 // The local health multiplier of Lifeguard (Dadgar, Phillips, Currey 2018, section IV-A): how many times longer than
 // usual this node waits before it blames a peer (base/timeout.hpp).
 //
-// It is 1 on a healthy node. Two things raise it: a timer that runs late, by one for each kLagPerStep, and losing all
-// neighbours at once, to the maximum. It then falls by one in each kRecoveryPerStep.
+// It is 1 on a healthy node. Three things raise it: a timer that runs late, by one for each kLagPerStep; a queue on the
+// way to its relay, by one for each kQueueingPerStep; and losing all neighbours at once, to the maximum. It then falls
+// by one in each kRecoveryPerStep.
 
 #include <algorithm>
 #include <cstdint>
@@ -16,6 +17,7 @@ namespace grapevine::node {
 
 inline constexpr int kMultiplierMax = 8;  // Lifeguard's. The other values are our own choice.
 inline constexpr base::Duration kLagPerStep = std::chrono::milliseconds(50);
+inline constexpr base::Duration kQueueingPerStep = std::chrono::milliseconds(100);
 inline constexpr base::Duration kRecoveryPerStep = std::chrono::seconds(1);
 inline constexpr base::Duration kOverloadLag = 4 * kLagPerStep;  // From here on the operator is told.
 
@@ -28,6 +30,8 @@ public:
         overload_ = lag;
         overloaded_until_ = healthy_at_;
     }
+    // Repairs take handshakes, which no congestion control holds back. They would keep a thin link full for ever.
+    void on_relay_queueing(base::Duration delay, base::TimePoint now) { raise(delay / kQueueingPerStep, now); }
     void on_isolated(base::TimePoint now) { raise(kMultiplierMax, now); }
 
     [[nodiscard]] base::Now at(base::TimePoint now) const {

@@ -20,6 +20,15 @@ TEST(LocalHealth, RisesWithTheLagAndFallsByOneEachSecond) {
     EXPECT_FALSE(health.overload(kStart));
 }
 
+TEST(LocalHealth, RisesWithAQueueAtTheRelayWhichIsNoOverloadOfThisNode) {
+    LocalHealth health;
+    health.on_relay_queueing(kQueueingPerStep - 1ms, kStart);
+    EXPECT_EQ(health.at(kStart).multiplier, 1);
+    health.on_relay_queueing(4 * kQueueingPerStep, kStart);
+    EXPECT_EQ(health.at(kStart).multiplier, 5);
+    EXPECT_FALSE(health.overload(kStart));
+}
+
 TEST(LocalHealth, HasAMaximum) {
     LocalHealth health;
     health.on_timer_lag(1h, kStart);

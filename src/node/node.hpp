@@ -229,6 +229,7 @@ public:
     [[nodiscard]] bool is_neighbor(const base::EndpointId& peer) const;  // In any topic.
     [[nodiscard]] bool is_eager(const base::EndpointId& peer) const;
     [[nodiscard]] const LocalHealth& health() const { return health_; }
+    [[nodiscard]] LocalHealth& health() { return health_; }
     [[nodiscard]] static base::TopicId topic_of_mesh(std::string_view mesh);
 
     // Telemetry.

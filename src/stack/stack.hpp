@@ -49,6 +49,8 @@ public:
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
     // A connection to a relay has come up: whoever did not answer is tried again without further waiting.
     void on_relay_up(base::TimePoint now);
+    // How long packets wait in queues to and from the home relay. To be repeated every few seconds while it lasts.
+    void on_relay_queueing(base::Duration delay, base::TimePoint now);
     // Where a relay may tell this node its public address (QUIC address discovery). It is asked while no peer does.
     void discover_address(std::vector<base::SocketAddr> relay, base::TimePoint now);
     // What comes through a relay has this address as its remote one; and the reverse, for what is sent there (null:

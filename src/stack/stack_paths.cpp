@@ -410,6 +410,10 @@ void Stack::on_relay_up(base::TimePoint now) {
     });
 }
 
+void Stack::on_relay_queueing(base::Duration delay, base::TimePoint now) {
+    impl_->node_.health().on_relay_queueing(delay, now);
+}
+
 const std::set<std::uint16_t>& Stack::side_ports() const {
     return impl_->guessing_.side_ports();
 }

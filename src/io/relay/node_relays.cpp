@@ -68,6 +68,7 @@ void NodeRelays::review_access() {
 }
 
 void NodeRelays::refresh() {
+    if (links_) stack_.on_relay_queueing(links_->queueing(), runtime_.now());
     plan_.refresh(runtime_.now());
     if (served_) {
         review_access();

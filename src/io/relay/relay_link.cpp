@@ -218,7 +218,14 @@ bool RelayLink::take(const relay::RelayClientEvent& event) {
                       event);
 }
 
+base::Duration RelayLink::queueing() const {
+    return round_trip_min_ ? std::max(*round_trip_ - *round_trip_min_, base::Duration{}) : base::Duration{};
+}
+
 void RelayLink::on_answered(base::Duration round_trip) {
+    // The minimum creeps up, because the path may have become longer.
+    const base::Duration least = round_trip_min_.value_or(round_trip);
+    round_trip_min_ = std::min(round_trip, least + (round_trip - least) / 64);
     round_trip_ = round_trip_ ? (*round_trip_ * 7 + round_trip) / 8 : round_trip;
     if (state_ == RelayLinkState::connecting) {
         error_.clear();
@@ -347,6 +354,7 @@ void RelayLink::flush() {
 }
 
 void RelayLink::check() {
+    round_trip_min_.reset();
     if (stream_.is_orphaned()) {
         backoff_.reset();
         return fail("the address of this machine from which it was connected is gone");

@@ -126,6 +126,8 @@ public:
     [[nodiscard]] bool receives() const { return state_ == RelayLinkState::connected && !displaced_; }
     [[nodiscard]] base::TimePoint since() const { return since_; }  // Of its state.
     [[nodiscard]] std::optional<base::Duration> round_trip() const { return round_trip_; }
+    // By how much that exceeds the shortest round trip on this network, as in LEDBAT (RFC 6817).
+    [[nodiscard]] base::Duration queueing() const;
     // What went wrong last; empty again once the relay works.
     [[nodiscard]] const std::string& error() const { return error_; }
     [[nodiscard]] relay::RelayClientCounters counters() const;
@@ -184,6 +186,7 @@ private:
     base::TimePoint retry_;                        // While waiting.
     std::optional<base::Duration> restart_pause_;  // What a relay that restarts asked for.
     std::optional<base::Duration> round_trip_;     // Smoothed.
+    std::optional<base::Duration> round_trip_min_;
     std::string error_;
     std::string proxy_error_;  // Of the last attempt through the proxy.
     base::TimePoint attempt_began_;

@@ -312,6 +312,11 @@ void RelayLinks::on_measured(const wire::RelayUrl& url, const HttpResult& result
     update_later();
 }
 
+base::Duration RelayLinks::queueing() const {
+    const RelayLink* link = home_ ? find(*home_) : nullptr;
+    return link == nullptr ? base::Duration{} : link->queueing();
+}
+
 std::vector<RelayRow> RelayLinks::rows() const {
     std::vector<RelayRow> rows;
     for (const Candidate& candidate : candidates_) {

@@ -107,6 +107,7 @@ public:
     void on_network_changed();
 
     [[nodiscard]] const std::optional<wire::RelayUrl>& home() const { return home_; }
+    [[nodiscard]] base::Duration queueing() const;  // RelayLink::queueing() of the home; zero without one.
     [[nodiscard]] std::vector<RelayRow> rows() const;
     [[nodiscard]] RelayLinksCounters counters() const;
 
