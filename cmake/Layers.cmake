@@ -90,7 +90,7 @@ if(GRAPEVINE_SANITIZE)
     list(APPEND GRAPEVINE_TEST_ENVIRONMENT GRAPEVINE_TEST_SLOWNESS=4)
 endif()
 
-# grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [LABELS <label>...] [SHARDS n])
+# grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [LABELS <label>...] [SHARDS n] [TIMEOUT seconds])
 # Makes from the folder's sources, by the end of their names:
 #   *_test.cpp                 the program <name>_test, which links this layer and nothing above it
 #   *_testing.cpp              the library grapevine_<name>_testing, for the tests, fuzzers and benchmarks of the layer
@@ -99,7 +99,7 @@ endif()
 #   main.cpp                   nothing; the folder makes a program of it
 #   all others                 the static library grapevine_<name>
 function(grapevine_layer name)
-    cmake_parse_arguments(ARG "" "SHARDS" "DEPENDS;EXTERNAL;LABELS" ${ARGN})
+    cmake_parse_arguments(ARG "" "SHARDS;TIMEOUT" "DEPENDS;EXTERNAL;LABELS" ${ARGN})
     grapevine_check_edges(${name} "${ARG_DEPENDS}" "${ARG_EXTERNAL}")
     grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
     list(REMOVE_ITEM SOURCES "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
@@ -108,7 +108,8 @@ function(grapevine_layer name)
     grapevine_library(grapevine_${name} "${SOURCES}" ${depends} ${external})
     grapevine_library(grapevine_${name}_testing "${TESTING}" grapevine_${name})
     set_target_properties(grapevine_${name}_testing PROPERTIES EXCLUDE_FROM_ALL ON)
-    grapevine_test(${name} "${TESTS}" LABELS unit ${ARG_LABELS} SHARDS "${ARG_SHARDS}" LINK grapevine_${name}_testing)
+    grapevine_test(${name} "${TESTS}" LABELS unit ${ARG_LABELS} SHARDS "${ARG_SHARDS}" TIMEOUT "${ARG_TIMEOUT}"
+        LINK grapevine_${name}_testing)
     grapevine_fuzzers(${name} "${FUZZERS}" grapevine_${name}_testing)
     grapevine_benches(${name} "${BENCHES}" grapevine_${name}_testing)
 endfunction()
