@@ -47,7 +47,7 @@ bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
     return accused.unverified_accusations >= kUnverifiedAccusationsMax && !has_standing(accuser, accused);
 }
 
-// A digest of another incarnation must reach its author, which may have a twin or a clock that is behind.
+// A digest of another incarnation must reach its author, whose key may be in use twice or whose clock is behind.
 bool is_superseded(const wire::HeaderPeek& header, const wire::Digest& known) {
     return header.started_unix_ms == known.started_unix_ms && header.sequence < known.sequence;
 }

@@ -70,7 +70,7 @@ std::string why_unreachable(const Stack& stack, base::TimePoint now) {
         if (direct == nullptr || direct->family == base::IpFamily::v6) return {};
         (paths::is_private(*direct) ? inner : outer).push_back(*direct);
     }
-    if (inner.empty()) return {};  // A public host. A peer may still report the address of a former twin.
+    if (inner.empty()) return {};  // A public host. A peer may still report the address of a former clone.
                                    // A router that keeps the port may well forward it.
     const auto keeps_port = [&](const auto& addr) {
         return std::ranges::count(inner, addr.port, &base::SocketAddr::port) > 0;
