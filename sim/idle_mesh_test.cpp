@@ -124,6 +124,18 @@ TEST(IdleMesh, SymmetricNatsGiveUpLookingForEachOther) {
     EXPECT_LE(mesh.measure(8min).searches, kIdleMembers);
 }
 
+// Handshakes then succeed only through the relay, as when the hub is too busy to answer the direct ones in time.
+TEST(IdleMesh, AHubThatIsReachedThroughItsRelayStillClassifiesRouters) {
+    IdleMesh mesh(0, MemberNetwork::symmetric);
+    for (int member = 0; member < 8; ++member)
+        mesh.add_member(MemberNetwork::symmetric);
+    mesh.owner.run_for(500ms);
+    mesh.world.network().set_mtu(1000);
+    mesh.owner.run_for(3min);
+    for (std::size_t node = 1; node < mesh.world.size(); ++node)
+        EXPECT_TRUE(mesh.world.stack(node).node().observed().is_symmetric()) << node;
+}
+
 // Only a witness can tell where to guess, and the hub is the only node that all reach.
 TEST(IdleMesh, TrafficBetweenAHomeAndASymmetricNatGoesDirect) {
     IdleMesh mesh(kIdleMembers, MemberNetwork::symmetric);

@@ -105,6 +105,7 @@ public:
     [[nodiscard]] bool reaches_relay(std::size_t node, std::size_t relay) const {
         return relay >= kFirstRelay ? !is_unplugged(node) : group_of(node) == group_of(relay);
     }
+    void set_mtu(std::size_t mtu) { config_.mtu = mtu; }
     void set_loss(double loss) { config_.loss = loss; }
     void hurt_link(std::size_t a, std::size_t b, const LinkFault& fault) { hurt_[std::minmax(a, b)] = fault; }
     void heal_link(std::size_t a, std::size_t b) { hurt_.erase(std::minmax(a, b)); }

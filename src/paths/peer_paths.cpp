@@ -328,9 +328,10 @@ void PeerPaths::on_challenge(Peer& peer, const Keys& keys, const Route& from, co
 void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                                base::TimePoint now, PathEffects& out) {
     ++counters_.answers_received;
-    if (probe.seen_at && peer.open->use == OpenUse::view) out.push_back(SeenAt{id, *probe.seen_at, OpenUse::view});
-    if (peer.open->use == OpenUse::view || from.remote == peer.active) return;
     Path* path = find(peer, from.remote);
+    if (probe.seen_at && peer.open->use == OpenUse::view)
+        out.push_back(SeenAt{id, *probe.seen_at, path == nullptr ? OpenUse::view : OpenUse::path});
+    if (peer.open->use == OpenUse::view || from.remote == peer.active) return;
     if (path == nullptr) path = add(peer, from);
     path->route.local = from.local;
     path->answered_at = now;

@@ -80,7 +80,7 @@ enum class PortUse : std::uint8_t {
 // What the answer to an open challenge is to tell.
 enum class OpenUse : std::uint8_t {
     path,  // By which path the peer is reached.
-    view,  // Where the peer sees this node from another port than that of its connections.
+    view,  // Where the peer sees this node, above all from a port that is none of its paths.
 };
 
 struct PeerPathsConfig {

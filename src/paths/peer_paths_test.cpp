@@ -369,6 +369,8 @@ TEST_F(PeerPathsTest, AChallengeForAnotherViewOpensNoPath) {
     paths_.on_datagram({{}, at(2, 41234)}, wire::encode(word, peer_keys_.ours), now_, out_);
     EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1, 7), OpenUse::view}}));
     EXPECT_EQ(paths_.rows(kPeer).size(), 1U);
+    paths_.on_datagram({{}, at(2)}, wire::encode(word, peer_keys_.ours), now_, out_);
+    EXPECT_EQ(take<SeenAt>(), (std::vector{SeenAt{kPeer, at(1, 7), OpenUse::path}})) << "seen from its own port";
 }
 
 TEST_F(PeerPathsTest, AtALentPortChallengesAreAnsweredAndNoMore) {

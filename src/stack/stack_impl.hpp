@@ -105,6 +105,7 @@ public:
     [[nodiscard]] std::vector<wire::ProbeKeys> keys_with(const base::EndpointId& peer) const;
     void offer_addresses(const base::EndpointId& peer);
     void classify_router();
+    void probe_both_ports(const node::WasLocated& located);
     void on_address_offer(const base::SocketAddr& from, base::ByteView datagram);
     // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
     void check_leaks(base::TimePoint now);

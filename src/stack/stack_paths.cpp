@@ -203,9 +203,10 @@ void Stack::Impl::carry(const node::SuggestPaths& suggested) {
 }
 
 void Stack::Impl::carry(const node::TellWhere& asked) {
-    wire::Located word{direct_address(asked.who)};
-    if (asked.who == asked.asker && word.address) word.other_port = guessing_.lend_port(now_).value_or(0);
-    sessions_->send({asked.exchange, word}, now_, wants_.sessions);
+    wire::Located answer{direct_address(asked.who)};
+    if (asked.who == asked.asker && (answer.address || !node_.observed().is_behind_nat()))
+        answer.other_port = guessing_.lend_port(now_).value_or(0);
+    sessions_->send({asked.exchange, answer}, now_, wants_.sessions);
 }
 
 void Stack::Impl::carry(const node::WasLocated& located) {
@@ -215,12 +216,26 @@ void Stack::Impl::carry(const node::WasLocated& located) {
         return;
     }
     if (located.address) note_seen(located.by, *located.address);
-    auto other = direct_address(located.by);
-    if (!other || located.other_port == 0) return;
-    const auto challenge = peer_paths_.open_challenge(located.by, paths::OpenUse::view);
-    other->port = located.other_port;
-    for (std::size_t copy = 0; copy < paths::kDoubtCopies; ++copy)
-        send_probe({{{}, *other}, *challenge});
+    if (located.other_port != 0) probe_both_ports(located);
+}
+
+// A busy witness is often reached through a relay, because that handshake has won. It has then not seen this node, so
+// its own port is probed as well.
+void Stack::Impl::probe_both_ports(const node::WasLocated& located) {
+    auto witness = direct_address(located.by);
+    for (const base::SocketAddr& addr : node_.candidates(located.by, now_))
+        if (!witness && addr.family == base::IpFamily::v4 && !paths::is_relayed(addr) && !paths::is_private(addr) &&
+            !addr.is_loopback())
+            witness = addr;
+    const auto challenge = witness ? peer_paths_.open_challenge(located.by, paths::OpenUse::view) : std::nullopt;
+    if (!challenge) return;
+    peer_paths_.suggest(located.by, paths::Route{{}, *witness}, now_, wants_.paths);
+    base::SocketAddr other = *witness;
+    other.port = located.other_port;
+    for (std::size_t copy = 0; copy < paths::kDoubtCopies; ++copy) {
+        if (!located.address) send_probe({{{}, *witness}, *challenge});
+        send_probe({{{}, other}, *challenge});
+    }
 }
 
 void Stack::Impl::note_link(const base::EndpointId& peer) {
