@@ -30,6 +30,8 @@ def nodes_say_what_they_spend_and_whether_udp_works(home):
         assert 50_000 < counters(mobile[0])["traffic.sent.data"] < 150_000
         assert counters(hub)["traffic.sent.relaying"] > relayed + 100_000 and counters(hub)["traffic.sent.data"] == 0
         assert "\nrelaying " in hub.grapevine("status")[1]
+        hub.node.end()
+        cli.wait_until(lambda: "have not left this host" in blocked.grapevine("status")[1], 30, "status says what was not sent", look_ms=500)
 
 
 def the_clients_of_a_served_relay_are_no_leak(home):

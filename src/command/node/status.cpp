@@ -46,6 +46,14 @@ std::string neighbors_table(const Terminal& terminal, const object& answer) {
                              std::move(rows));
 }
 
+// Bytes are attributed to a purpose before it is known whether their relay takes them.
+std::string unsent_line(const object* counters) {
+    if (counters == nullptr) return {};
+    const double unsent = real_in(*counters, "relay.bytes_offered") - real_in(*counters, "relay.bytes_sent");
+    if (unsent <= 0) return {};
+    return amount_text(unsent, "By") + " of these have not left this host: their relay was unreachable or too slow\n";
+}
+
 std::string traffic_table(const Terminal& terminal, const object& answer) {
     const object* counters = object_in(answer, "counters");
     std::vector<std::vector<Cell>> rows;
@@ -55,12 +63,14 @@ std::string traffic_table(const Terminal& terminal, const object& answer) {
                             {amount_text(real_in(*counters, "traffic.sent." + purpose), "By")},
                             {amount_text(real_in(*counters, "traffic.received." + purpose), "By")},
                             {std::to_string(number_in(*counters, "traffic.handshakes." + purpose))}});
-    return "\n" + table_text(terminal,
-                             {{"TRAFFIC SINCE START"},
-                              {"SENT", Align::right},
-                              {"RECEIVED", Align::right},
-                              {"HANDSHAKES", Align::right}},
-                             std::move(rows));
+    return "\n" +
+           table_text(terminal,
+                      {{"TRAFFIC SINCE START"},
+                       {"SENT", Align::right},
+                       {"RECEIVED", Align::right},
+                       {"HANDSHAKES", Align::right}},
+                      std::move(rows)) +
+           unsent_line(counters);
 }
 
 std::string ledger_table(const Terminal& terminal, const object& answer) {

@@ -82,6 +82,7 @@ void NodeRelays::on_directory_changed() {
 }
 
 void NodeRelays::send(const quic::Transmit& batch) {
+    bytes_offered_ += batch.payload.size();
     const paths::RelayedPeer* to = stack_.relayed_peer(batch.remote);
     if (to == nullptr) {
         ++unknown_;
@@ -128,6 +129,7 @@ std::vector<stack::NamedCounter> NodeRelays::named_counters() const {
         {"relay.dropped_pongs", traffic.dropped_pongs},   {"relay.dropped_links_full", links.dropped_links_full},
         {"relay.dropped_refused", links.dropped_refused}, {"relay.dropped_candidates", links.candidates_ignored},
         {"relay.dropped_tries", links.tries_refused},     {"relay.dropped_unknown_peer", unknown_},
+        {"relay.bytes_offered", bytes_offered_},
     };
     if (!served_) return all;
     const relay::RelayServer& server = served_->server();

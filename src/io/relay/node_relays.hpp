@@ -77,7 +77,8 @@ private:
     std::vector<wire::RelayUrl> served_urls_;
     // By what the clients of the served relay were judged last: the authority, its revocations, and the minute.
     std::tuple<std::optional<base::EndpointId>, std::uint64_t, std::int64_t> judged_by_;
-    std::uint64_t unknown_ = 0;  // Batches for an address that stands for nobody any more.
+    std::uint64_t bytes_offered_ = 0;  // To send(), also those that then wait or are dropped.
+    std::uint64_t unknown_ = 0;        // Batches for an address that stands for nobody any more.
 };
 
 }  // namespace grapevine::io

@@ -56,6 +56,7 @@ const PURPOSES = [
 
 export function Traffic({ figures }: { figures: Record<string, number> }): React.JSX.Element {
   const of = (what: string, purpose: string): number => figures[`traffic.${what}.${purpose}`] ?? 0;
+  const unsent = (figures['relay.bytes_offered'] ?? 0) - (figures['relay.bytes_sent'] ?? 0);
   return (
     <details className="part" open>
       <summary>
@@ -72,6 +73,7 @@ export function Traffic({ figures }: { figures: Record<string, number> }): React
           { name: 'Handshakes', number: true, cell: ([purpose]) => count(of('handshakes', purpose)) },
         ]}
       />
+      {unsent > 0 && <p>{bytes(unsent)} of these have not left the host: their relay was unreachable or too slow.</p>}
     </details>
   );
 }
