@@ -191,7 +191,7 @@ void StackWorld::take_own(OwnEvent& event) {
     if (task != nullptr)
         (*task)();
     else if (const auto* answer = std::get_if<NobodyThere>(&event.what))
-        processes_[event.node]->stack.on_unreachable(answer->addr, now());
+        processes_[event.node]->stack.on_unreachable(answer->addr, quic::Unreachable::port, now());
     settle(event.node);
     rearm(event.node);
 }

@@ -184,8 +184,8 @@ void Host::on_readable(UdpSocket& socket, SocketRole role) {
             take(datagram);
             touch();
         },
-        [&](const base::SocketAddr& remote) {
-            stack_->on_unreachable(remote, at);
+        [&](const base::SocketAddr& remote, quic::Unreachable what) {
+            stack_->on_unreachable(remote, what, at);
             touch();
         });
     if (timer_ && timer_when_ <= at) touch();

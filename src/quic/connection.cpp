@@ -169,7 +169,8 @@ bool Connection::steer(const Steering& steering) {
 
 void Connection::on_unreachable(const base::SocketAddr& remote) {
     if (ending_ || !dialing_ || answered_ || !dialing_->candidates.strike(remote)) return;
-    if (dialing_->candidates.empty()) end({CloseCause::unreachable, 0, "no candidate address is listening"});
+    if (dialing_->candidates.empty())
+        end({CloseCause::unreachable, 0, "each candidate address is reported unreachable"});
 }
 
 bool Connection::add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now) {

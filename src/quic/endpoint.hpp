@@ -61,7 +61,7 @@ public:
     void dial_again(base::TimePoint now);
 
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
-    // A hint from the kernel (ICMP): nobody listens at `remote`. Never closes a connection by itself; fails a dial's
+    // A hint from the kernel (ICMP): `remote` is unreachable. Never closes a connection by itself; fails a dial's
     // candidate early.
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
     void on_deadline(base::TimePoint now);

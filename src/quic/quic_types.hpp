@@ -43,6 +43,9 @@ struct StreamRef {
 
 enum class Ecn : std::uint8_t { not_ect = 0, ect1 = 1, ect0 = 2, ce = 3 };
 
+// What an ICMP error says: the host runs and nobody listens at the port, or no route leads to the host.
+enum class Unreachable : std::uint8_t { port, host };
+
 // One received UDP payload, or a GRO batch of several: pieces of `segment_bytes`, the last may be shorter.
 // segment_bytes 0 means a single datagram.
 struct ReceivedDatagram {

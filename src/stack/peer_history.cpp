@@ -99,8 +99,8 @@ std::string_view name(HistoryKind kind) {
 }
 
 std::string_view name(AddressFate fate) {
-    static constexpr std::array<std::string_view, 6> kNames{"trying",    "answered",       "passed_over",
-                                                            "no_answer", "nobody_listens", "wrong_peer"};
+    static constexpr std::array<std::string_view, 7> kNames{"trying",   "answered",       "passed_over", "no_answer",
+                                                            "no_route", "nobody_listens", "wrong_peer"};
     const auto index = static_cast<std::size_t>(fate);
     return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -324,11 +324,11 @@ void PeerHistory::dials_in_vain(const base::EndpointId& peer, base::TimePoint no
     tell(history_of_peer(peer), HistoryKind::dial_failed, "it dials this node, and has had no answer so far", {}, now);
 }
 
-void PeerHistory::on_unreachable(const base::SocketAddr& remote) {
+void PeerHistory::on_unreachable(const base::SocketAddr& remote, quic::Unreachable what) {
+    const AddressFate fate = what == quic::Unreachable::port ? AddressFate::nobody_listens : AddressFate::no_route;
     for (const auto& [connection, watched] : watched_) {
         const bool asked = std::find(watched.addrs.begin(), watched.addrs.end(), remote) != watched.addrs.end();
-        if (asked && is_dial(watched.seen))
-            tried(history_of_peer(watched.seen.peer), remote).fate = AddressFate::nobody_listens;
+        if (asked && is_dial(watched.seen)) tried(history_of_peer(watched.seen.peer), remote).fate = fate;
     }
 }
 

@@ -67,7 +67,15 @@ struct HistoryEvent {
 };
 
 // What became of an address when it was dialled last. no_answer: of a dial that failed as a whole.
-enum class AddressFate : std::uint8_t { trying, answered, passed_over, no_answer, nobody_listens, wrong_peer };
+enum class AddressFate : std::uint8_t {
+    trying,
+    answered,
+    passed_over,
+    no_answer,
+    no_route,
+    nobody_listens,
+    wrong_peer
+};
 std::string_view name(AddressFate fate);
 struct TriedAddress {
     base::SocketAddr addr;
@@ -140,8 +148,7 @@ public:
     }
     // A neighbour says that the peer's dial to this node is not answered.
     void dials_in_vain(const base::EndpointId& peer, base::TimePoint now);
-    // The kernel says that nobody listens there.
-    void on_unreachable(const base::SocketAddr& remote);
+    void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what);
 
     [[nodiscard]] const History* of(const base::EndpointId& peer) const { return peers_.find(peer); }
     [[nodiscard]] const History* of(const std::string& name) const { return names_.find(name); }

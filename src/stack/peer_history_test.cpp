@@ -74,16 +74,18 @@ TEST(PeerHistory, AMemberIsKnownSinceItJoinedUntilItIsGone) {
 
 TEST(PeerHistory, OfADialThatSucceedsTheAddressThatAnsweredIsKnown) {
     PeerHistory histories;
-    histories.dialled({1}, peer(1), wire::kGossipAlpn, {addr(1), addr(2), addr(3)}, at(0s));
+    histories.dialled({1}, peer(1), wire::kGossipAlpn, {addr(1), addr(2), addr(3), addr(4)}, at(0s));
     ASSERT_EQ(histories.connections_with(peer(1)).size(), 1U);
     EXPECT_FALSE(histories.connections_with(peer(1)).front().up);
-    histories.on_unreachable(addr(3));
+    histories.on_unreachable(addr(3), quic::Unreachable::port);
+    histories.on_unreachable(addr(4), quic::Unreachable::host);
     histories.on_connected(connected(1, 2), at(5ms));
     const History& history = *histories.of(peer(1));
-    ASSERT_EQ(history.tried.size(), 3U);
+    ASSERT_EQ(history.tried.size(), 4U);
     EXPECT_EQ(history.tried[0].fate, AddressFate::passed_over);
     EXPECT_EQ(history.tried[1].fate, AddressFate::answered);
     EXPECT_EQ(history.tried[2].fate, AddressFate::nobody_listens);
+    EXPECT_EQ(history.tried[3].fate, AddressFate::no_route);
     EXPECT_EQ(history.events.back().text, "gossip link: 127.0.0.1:2 answered after 5 ms");
     EXPECT_TRUE(histories.connections_with(peer(1)).front().up);
 

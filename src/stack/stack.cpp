@@ -65,9 +65,9 @@ bool Stack::take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint no
     return impl_->endpoint_.take_echo(datagram, now, sink);
 }
 
-void Stack::on_unreachable(const base::SocketAddr& remote, base::TimePoint now) {
+void Stack::on_unreachable(const base::SocketAddr& remote, quic::Unreachable what, base::TimePoint now) {
     impl_->ledger_.set_now(now);
-    impl_->peer_history_.on_unreachable(remote);
+    impl_->peer_history_.on_unreachable(remote, what);
     impl_->endpoint_.on_unreachable(remote, now);
     impl_->pump(now);
     impl_->report_heard();  // Else the answer to the last probe would count for the one that the hint asks for.

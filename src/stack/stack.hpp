@@ -75,7 +75,7 @@ public:
     // next_deadline(). False: the datagram is for on_datagram().
     [[nodiscard]] bool take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint now,
                                  const std::function<void(const quic::Transmit&)>& sink);
-    void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
+    void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);

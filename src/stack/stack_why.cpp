@@ -45,7 +45,7 @@ bool is_unanswered(const TriedAddress& tried, base::TimePoint now) {
     const bool has_just_begun = tried.fate == AddressFate::trying;
     if (has_just_begun && now - tried.settled_at > kTriedLately) return false;
     const AddressFate fate = has_just_begun ? tried.settled : tried.fate;
-    return fate == AddressFate::no_answer || fate == AddressFate::nobody_listens;
+    return fate == AddressFate::no_answer || fate == AddressFate::no_route || fate == AddressFate::nobody_listens;
 }
 
 std::vector<std::string> unanswered(const Why& why, const paths::RelayAddrs& relays, base::TimePoint now) {

@@ -109,7 +109,8 @@ void DhtFinder::on_readable() {
             }
         }
     };
-    socket_->receive(runtime_.scratch(UdpSocket::kScratchBytes), take, [](const base::SocketAddr&) {});
+    socket_->receive(runtime_.scratch(UdpSocket::kScratchBytes), take,
+                     [](const base::SocketAddr&, quic::Unreachable) {});
 }
 
 void DhtFinder::carry_out(Search& search, const paths::DhtEffects& effects) {

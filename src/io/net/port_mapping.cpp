@@ -174,7 +174,7 @@ void PortMapping::receive() {
     socket_->receive(
         runtime_.scratch(UdpSocket::kScratchBytes),
         [this](const quic::ReceivedDatagram& got) { on_datagram(got.remote, got.payload); },
-        [&](const base::SocketAddr& remote) { is_closed |= remote.port == wire::kRouterPort; });
+        [&](const base::SocketAddr& remote, quic::Unreachable) { is_closed |= remote.port == wire::kRouterPort; });
     if (is_closed) step([this](auto& out) { mapper_.on_port_unreachable(runtime_.now(), out); });
 }
 

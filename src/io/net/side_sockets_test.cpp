@@ -25,7 +25,8 @@ TEST(SideSockets, WhatIsSentByAPortLeavesFromThereAndAnswersComeBack) {
     SideSockets side(runtime, [&](UdpSocket& socket) {
         socket.receive(
             runtime.scratch(UdpSocket::kScratchBytes),
-            [&](const quic::ReceivedDatagram& datagram) { came_to.push_back(datagram.local); }, [](const auto&) {});
+            [&](const quic::ReceivedDatagram& datagram) { came_to.push_back(datagram.local); },
+            [](const auto&, auto) {});
     });
     const std::uint16_t port = free_port();
     side.open_only({port}, loopback_at(4000));
@@ -39,7 +40,7 @@ TEST(SideSockets, WhatIsSentByAPortLeavesFromThereAndAnswersComeBack) {
     const auto arrived = [&] {
         (*other)->receive(
             scratch, [&](const quic::ReceivedDatagram& datagram) { came_from.push_back(datagram.remote); },
-            [](const auto&) {});
+            [](const auto&, auto) {});
         return !came_from.empty();
     };
     ASSERT_TRUE(run_until(runtime, arrived));

@@ -209,7 +209,7 @@ std::size_t UdpSocket::drain_errors(const UnreachableSink& unreachable) {
         // EMSGSIZE says that a packet was too large for the path, not that nobody is there.
         if (addr && error && *error != EMSGSIZE) {
             ++counters_.unreachable_hints;
-            unreachable(*addr);
+            unreachable(*addr, *error == ECONNREFUSED ? quic::Unreachable::port : quic::Unreachable::host);
         }
     }
     return kErrorsPerTurn;

@@ -63,7 +63,7 @@ public:
     static constexpr int kKernelBufferBytes = 2 * 1024 * 1024;  // Asked for; the kernel grants up to its own limit.
 
     using ReceiveSink = std::function<void(const quic::ReceivedDatagram&)>;
-    using UnreachableSink = std::function<void(const base::SocketAddr&)>;
+    using UnreachableSink = std::function<void(const base::SocketAddr&, quic::Unreachable)>;
 
     // Errors name the address: busy (port in use), denied, or not an address of this machine.
     static base::Result<std::unique_ptr<UdpSocket>> bind(const base::SocketAddr& addr);

@@ -41,7 +41,7 @@ struct Reader {
             if (::poll(&entry, 1, 5000) <= 0) return false;
             socket.receive(
                 scratch, [this](const quic::ReceivedDatagram& datagram) { take(datagram); },
-                [this](const SocketAddr& remote) { unreachable.push_back(remote); });
+                [this](const SocketAddr& remote, quic::Unreachable what) { unreachable.emplace_back(remote, what); });
         }
         return true;
     }
@@ -56,7 +56,7 @@ struct Reader {
     UdpSocket& socket;
     std::vector<std::uint8_t> scratch = std::vector<std::uint8_t>(UdpSocket::kScratchBytes);
     std::vector<Received> batches;
-    std::vector<SocketAddr> unreachable;
+    std::vector<std::pair<SocketAddr, quic::Unreachable>> unreachable;
     std::size_t count = 0;
 };
 
@@ -171,7 +171,7 @@ TEST_P(UdpSocketFamilies, NobodyThereIsAHintThatNamesTheAddress) {
     Reader reader(*a);
     a->send({a->local(), gone, quic::Ecn::not_ect, pattern(100), 0});
     ASSERT_TRUE(reader.wait_for(0, 1));
-    EXPECT_EQ(reader.unreachable.front(), gone);
+    EXPECT_EQ(reader.unreachable.front(), std::pair(gone, quic::Unreachable::port));
     EXPECT_EQ(a->counters().unreachable_hints, 1U);
 }
 

@@ -50,7 +50,7 @@ void DiscoveryHost::on_readable(UdpSocket& socket) {
     socket.receive(
         runtime_.scratch(UdpSocket::kScratchBytes),
         [this](const quic::ReceivedDatagram& datagram) { endpoint_->on_datagram(datagram, runtime_.now()); },
-        [](const base::SocketAddr&) {});
+        [](const base::SocketAddr&, quic::Unreachable) {});
     finish();
 }
 

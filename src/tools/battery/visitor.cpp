@@ -236,7 +236,7 @@ void Visitor::receive() {
     const base::TimePoint now = visitor_clock();
     socket_->receive(
         scratch_, [&](const quic::ReceivedDatagram& datagram) { endpoint_.on_datagram(datagram, now); },
-        [&](const base::SocketAddr& remote) { endpoint_.on_unreachable(remote, now); });
+        [&](const base::SocketAddr& remote, quic::Unreachable) { endpoint_.on_unreachable(remote, now); });
 }
 
 // Does what is due and sends what there is; when it is to be called again at the latest.
