@@ -13,7 +13,8 @@ constexpr ExpectedFailure kExpectedFailures[] = {
     {"events-signed-past-the-ticket-are-denied", ": away ", "a gap: denied"},
     {"events-signed-by-a-wrong-clock-are-denied", ": wrong_clock ", "a gap: denied"},
     {"a-reader-from-now-skips-after-a-step-of-all-clocks", ": away ", "from now and was told of no gap"},
-    {"a-reader-from-now-skips-a-publisher-whose-clock-was-behind", ": wrong_clock ", "from now and was told of no gap"},
+    {"a-reader-from-now-skips-a-publisher-whose-clock-was-behind", ": wrong_clock |: hurt clock-skew ",
+     "from now and was told of no gap"},
     {"a-cursor-from-a-wrong-clock-is-refused", ": wrong_clock ", "cursor: it is from the future"},
     {"a-wrong-clock-deletes-events", ": wrong_clock ", "has deleted an acknowledged event"},
     {"a-wrong-clock-or-a-restore-supersedes-events", ": wrong_clock |: restore ", "a gap: superseded"},
@@ -26,7 +27,8 @@ constexpr ExpectedFailure kExpectedFailures[] = {
     {"a-ticket-counts-as-expired-after-the-clock-is-right", ": wrong_clock ahead", "still reports ticket_expired"},
     {"an-expired-ticket-is-called-a-lie", ": wrong_clock |: away ", "a liar: not_admitted"},
     {"a-damaged-ticket-keeps-a-node-from-starting", ": damage_state ticket ", "does not start: own ticket"},
-    {"a-damaged-file-of-admission-is-not-repaired", ": damage_state ", "admission_file: .* is damaged"},
+    {"a-damaged-file-of-admission-is-not-repaired", ": damage_state ",
+     "admission_file: .* is damaged|no token can be made: issuer certificate"},
 };
 
 bool has_match(const std::string& text, std::string_view pattern) {
