@@ -32,24 +32,25 @@ def real(options, network, members):
     with tempfile.TemporaryDirectory() as home, Internet(Path(home)) as internet:
         hosts = [internet.host(NETWORKS[n % 4] if network == "mixed" else network) for n in range(members)]
         hosts.insert(0, internet.closed_mesh(hosts))
-        time.sleep(options.settle + 2 * members)  # Each reports that its load has fallen, about one a second.
+        time.sleep(options.settle + 4 * members)  # Each reports a few times that its load has fallen, about one a second.
         handshakes = lambda: [(answer(host, "status")["counters"]["quic.handshakes_started"], time.monotonic()) for host in hosts]
         first, before = handshakes(), [totals(host) for host in hosts]
         time.sleep(options.seconds)
         after, last = [totals(host) for host in hosts], handshakes()
-        for host in hosts:
-            status = answer(host, "status")
+        statuses = [answer(host, "status") for host in hosts]
+        for status in statuses:
             if status["health"]["issues"] or status["directory_size"] != len(hosts):
                 print(f"{status['name']} knows {status['directory_size']} nodes: {status['health']['issues']}", file=sys.stderr)
     costs = [((b[0] - a[0]) / options.seconds, 60 * (n[0] - m[0]) / (n[1] - m[1]), (b[1] - a[1]) / options.seconds / 10)
              for a, b, m, n in zip(before, after, first, last)]
-    return [(size, count, f"{cpu:.3f} %") for size, count, cpu in (map(statistics.mean, zip(*costs[1:])), costs[0])]
+    neighbours = statistics.mean(status["counters"]["gossip.active_view"] for status in statuses[1:])
+    return neighbours, *((size, count, f"{cpu:.3f} %") for size, count, cpu in (map(statistics.mean, zip(*costs[1:])), costs[0]))
 
 
 def simulated(options, network, members):
     words = ["--members", members, "--network", NETWORKS.index(network), "--settle-seconds", options.settle, "--seconds", options.seconds]
     got = json.loads(subprocess.run([options.bin_dir / "bench_idle_mesh", "--json", *map(str, words)], stdout=subprocess.PIPE, check=True).stdout)
-    return [(got[f"{who}_bytes"], got[f"{who}_handshakes"], f"{got[f'{who}_wakes']:.1f} wakes/s") for who in ("member", "hub")]
+    return None, *((got[f"{who}_bytes"], got[f"{who}_handshakes"], f"{got[f'{who}_wakes']:.1f} wakes/s") for who in ("member", "hub"))
 
 
 def main():
@@ -57,7 +58,7 @@ def main():
     parser.add_argument("--simulated", action="store_true")
     parser.add_argument("--members", type=int, nargs="+", default=[10, 100])
     parser.add_argument("--networks", nargs="+", choices=NETWORKS, default=NETWORKS)
-    parser.add_argument("--settle", type=int, default=90, help="seconds before the measurement (default 90), and 2 more for each real member")
+    parser.add_argument("--settle", type=int, default=90, help="seconds before the measurement (default 90), and 4 more for each real member")
     parser.add_argument("--seconds", type=int, default=60)
     options = parser.parse_args()
     if not options.simulated:
@@ -65,14 +66,15 @@ def main():
         sys.path.insert(0, str(figures.ROOT / "tests"))
         import hosts_support
         hosts_support.enter_or_skip()
-    print(HEAD)
+    print(HEAD if options.simulated else HEAD.replace("| members |", "| members (neighbours of each) |"))
     cells = lambda cost: f"{cost[0] / 1000:,.2f} | {cost[1]:.1f} | {cost[2]}"
     for network in options.networks:
         first = None
         for members in options.members:
-            member, hub = (simulated if options.simulated else real)(options, network, members)
+            neighbours, member, hub = (simulated if options.simulated else real)(options, network, members)
             first = first or member[0]
-            print(f"| {network} | {members:,} | {cells(member)} | {member[0] / first:.2f} | {cells(hub)} |", flush=True)
+            size = f"{members:,}" + (f" ({neighbours:.1f})" if neighbours else "")
+            print(f"| {network} | {size} | {cells(member)} | {member[0] / first:.2f} | {cells(hub)} |", flush=True)
 
 
 if __name__ == "__main__":
