@@ -87,6 +87,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
 }
 
 Host::~Host() {
+    in_turn_ = true;  // Members that end after this body may call touch(), which must not ask for another turn.
     for (const Socket& socket : sockets_)
         runtime_.unwatch(socket.watch);
     for (const auto& task : {turn_task_, finish_task_})
