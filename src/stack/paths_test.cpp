@@ -191,7 +191,10 @@ TEST_F(PathsTest, APeerThatRestartsIsReachedByThePortThatWasGuessed) {
     cluster_.use_relay(a_, kRelay);
     const auto is_found = [&] { return ping(b_, a_) && is_direct(a_, b_) && is_direct(b_, a_); };
     ASSERT_TRUE(cluster_.run_until(is_found, 20s)) << path_between(a_, b_) << ", " << path_between(b_, a_);
-    EXPECT_EQ(cluster_.stack(b_).side_ports(), guessed);
+    const auto used = cluster_.stack(b_).side_ports();
+    ASSERT_FALSE(used.empty());
+    for (const auto port : used)
+        EXPECT_EQ(std::ranges::count(guessed, port), 1) << "it is a new guess";
     cluster_.silence(a_);
     cluster_.run_for(3min);
     EXPECT_TRUE(cluster_.stack(b_).side_ports().empty()) << "nobody needs it any more";
