@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """One publisher and 1, 8 or 100 subscribers on loopback, each a process: grapevine beside NATS core, JetStream on files
-and Zenoh's advanced publisher. It needs Go, and micromamba for Zenoh's C library.
+(also with a sync for each write) and Zenoh's advanced publisher, all with TLS, and beside its own Python package. It needs
+Go, openssl, and micromamba for Zenoh's C library.
 
-The programs of all four take the same arguments. `pub WHERE COUNT BYTES RATE` prints where subscribers connect, waits
+The programs all take the same arguments. `pub WHERE COUNT BYTES RATE` prints where subscribers connect, waits
 for a line, publishes (rate 0: as fast as it may), and prints "done" when all is acknowledged. `sub WHERE COUNT` prints
 "ready", and after the last event the monotonic time, and p50 and p99 of the delays in seconds."""
 
@@ -22,6 +23,7 @@ import meshes
 from request_latency import HERE, PEERS, builder, built
 
 DELIVERIES = {100: 1_000_000, 1024: 400_000, 65536: 8000}  # By the size of an event; shared by the subscribers.
+SYNCED_MAX = 5000  # A sync for each of a million would take many minutes.
 RATE, RATE_S = 100, 3
 PATIENCE_S = 60
 
@@ -43,6 +45,14 @@ def nats_program():
                  PEERS / 'nats-events' / 'nats-events')
 
 
+def make_certificates(folder):
+    for name, words in (('authority', []), ('server', ['-CA', 'authority.pem', '-CAkey', 'authority.key', '-addext', 'basicConstraints=CA:FALSE',
+                                                       '-addext', 'subjectAltName=IP:127.0.0.1'])):
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', f'/CN={name}',
+                        '-keyout', f'{name}.key', '-out', f'{name}.pem', *words], cwd=folder, check=True, capture_output=True)
+    os.environ['BENCH_TLS'] = str(folder)
+
+
 class Run(contextlib.ExitStack):
     def __init__(self, name, command, count, size, rate=0):
         super().__init__()
@@ -50,8 +60,8 @@ class Run(contextlib.ExitStack):
         where = self.enter_context(tempfile.TemporaryDirectory(prefix='grapevine-bench-', dir=builder.CACHE))
         if name == 'zenoh':
             with socket.create_server(('127.0.0.1', 0)) as free:
-                where = f'tcp/127.0.0.1:{free.getsockname()[1]}'
-        elif name != 'grapevine':
+                where = f'tls/127.0.0.1:{free.getsockname()[1]}'
+        elif name not in ('grapevine', 'python'):
             where = line_of(self.start('serve', where))
         self.publisher = self.start('pub', where, count, size, rate)
         self.where = line_of(self.publisher)
@@ -96,6 +106,8 @@ def peak_mib(process):
 
 def measure(name, command, size, subscribers):
     count = DELIVERIES[size] // subscribers
+    if name == 'synced':
+        count = min(count, SYNCED_MAX)
     with Run(name, command, count, size) as run:
         seconds, cpu, _, _ = run.deliver(subscribers)
     with Run(name, command, RATE * RATE_S, size, RATE) as run:
@@ -131,12 +143,16 @@ def main():
     parser.add_argument('--bytes', type=int, nargs='*', default=list(DELIVERIES), choices=list(DELIVERIES))
     parser.add_argument('--subscribers', type=int, nargs='*', default=[1, 8, 100])
     parser.add_argument('--catch-up', type=int, nargs='*', default=[1024], metavar='MIB')
-    parser.add_argument('--alone', action='store_true', help='without the other three')
+    parser.add_argument('--alone', action='store_true', help='without NATS and Zenoh')
     options = parser.parse_args()
     report = figures.Figures('events', options)
-    systems = {'grapevine': [options.bin_dir / 'bench_events']}
+    systems = {'grapevine': [options.bin_dir / 'bench_events'], 'python': [sys.executable, '-B', HERE / 'peers/python-events/main.py']}
+    os.environ.update(PYTHONPATH=str(figures.ROOT / 'python'), GRAPEVINE_LIBRARY=str(options.bin_dir.parent / 'lib/libgrapevine_c.so'))
+    certificates = tempfile.TemporaryDirectory(prefix='grapevine-bench-')
+    make_certificates(certificates.name)
     for name, program, words in () if options.alone else (
-            ('nats', nats_program, ['core']), ('jetstream', nats_program, ['jetstream']), ('zenoh', zenoh_program, [])):
+            ('nats', nats_program, ['core']), ('jetstream', nats_program, ['jetstream']), ('synced', nats_program, ['synced']),
+            ('zenoh', zenoh_program, [])):
         try:
             systems[name] = [program(), *words]
         except builder.Unavailable as missing:
@@ -144,7 +160,8 @@ def main():
     for size in options.bytes:
         for subscribers in options.subscribers:
             compare(report, f'{size}B_{subscribers}', systems, lambda *system: measure(*system, size, subscribers))
-    systems.pop('nats', None)  # It has no history.
+    for name in 'nats', 'synced':  # One has no history, and the other reads as JetStream does.
+        systems.pop(name, None)
     for mebibytes in options.catch_up:
         compare(report, f'catch_up_{mebibytes}MiB', systems, lambda *system: catch_up(*system, mebibytes))
     return report.finish()

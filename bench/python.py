@@ -6,6 +6,7 @@ three packages: pip install dist/*.whl nats-py eclipse-zenoh. Rounds alternate, 
 
 A request is answered by a handler in Python. Events count when the subscriber has seen the last one. grapevine's are in
 its log in memory and can be read again; those of NATS core and of Zenoh are kept nowhere.
+Only grapevine has calls for many events at once.
 """
 
 import asyncio
@@ -20,7 +21,7 @@ import time
 sys.dont_write_bytecode = True
 import figures  # noqa: E402
 
-DATA, IN_FLIGHT = bytes(100), 64
+DATA, IN_FLIGHT, AT_ONCE = bytes(100), 64, 1000
 ROUND_TRIPS, REQUESTS, EVENTS = 3000, 32_000, 200_000
 
 
@@ -57,8 +58,8 @@ async def grapevine_server():
             return message.data
         node.serve(handler)
         say(node.ticket)
-        async for _ in node.subscribe("t/a", start="start"):
-            if (seen := seen + 1) == EVENTS + 1:
+        async for events in node.subscribe("t/a", start="start").batches():
+            if (seen := seen + len(events)) == EVENTS + 1:
                 has_all.set()
 
 
@@ -66,9 +67,8 @@ async def grapevine_client(ticket):
     import grapevine
     async with grapevine.Node(mesh="b", type="client", bind="127.0.0.1:0", seeds=[ticket]) as node:
         async def publish_all():
-            for _ in range(EVENTS):
-                stored = await node.publish_async("t/a", DATA)
-            await stored
+            for _ in range(EVENTS // AT_ONCE):
+                await node.publish_many("t/a", [DATA] * AT_ONCE)
         await node.publish("t/a", DATA)  # The subscriber finds the publisher meanwhile.
         await measure(lambda data: node.request("b.server", data, timeout=60), publish_all)
 

@@ -45,8 +45,9 @@ class Section:
 
 
 NAMES = {"floor": "floor", "raw_udp": "raw UDP (floor)", "tcp": "plain TCP (floor)", "nats": "NATS", "jetstream": "JetStream",
+         "synced": "JetStream, a sync for each write", "python": "grapevine in Python",
          "zenoh": "Zenoh", "ssh": "ssh -L"}
-BROKERS = "nats", "jetstream", "zenoh"
+BROKERS = "nats", "jetstream", "synced", "zenoh", "python"
 TUNNELS = "tcp", "ssh", "nebula", "dumbpipe"
 SECTIONS = [
     Section("An idle node", "18 processes in two meshes. The floor is a process that only wakes up as often.",
@@ -67,8 +68,8 @@ SECTIONS = [
             "forward.py --rtt 40 --loss 0 1 --seconds 5 --carriers tcp grapevine ssh nebula dumbpipe",
             [Row("forward, Mbit/s", MORE, "40ms_0pc_{}_mbit", TUNNELS), Row("forward with loss, Mbit/s", MORE, "40ms_1pc_{}_mbit", TUNNELS),
              Row("CPU time of a forward, s/GB", LESS, "40ms_0pc_{}_cpu_s_per_gb", TUNNELS[1:])]),
-    Section("Events", "Events a second from one publisher to each subscriber, on loopback. grapevine syncs them to disk, signs and encrypts them. "
-            "JetStream writes them to a file without waiting for a sync. NATS and Zenoh do none of that.",
+    Section("Events", "Events a second from one publisher to each subscriber, on loopback. All encrypt them. grapevine signs them, and syncs them to disk. "
+            "JetStream writes them to a file, by default without waiting for a sync. NATS and Zenoh store nothing.",
             "events.py --bytes 100 65536 --subscribers 1 8 --catch-up",
             [Row(f"events of {label} to {count}, 1/s", MORE, f"{size}B_{count}_{{}}_per_s", BROKERS)
              for size, label in ((100, "100 B"), (65536, "64 KiB")) for count in (1, 8)]),

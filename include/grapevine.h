@@ -17,7 +17,7 @@
  *
  * HANDLES are numbers that are never 0 and never used twice. One that is closed, or made up, gives GRAPEVINE_CLOSED.
  *
- * PROCESSES. Nodes that are open at exit() leave their meshes. In the child of a fork(), the parent's nodes count as
+ * PROCESSES. Nodes that are open at exit() leave their meshes, and say on stderr if they could not hand over. In the child of a fork(), the parent's nodes count as
  * closed, and new ones may be started.
  *
  * COMPATIBILITY. Later releases add functions, constants, settings, fields, and members at the end of structures other
@@ -108,8 +108,13 @@ enum grapevine_kind {
     GRAPEVINE_LOG = 10,
     /* Items of the watch with this tag, or of the log, were dropped, because 4,096 of them waited. */
     GRAPEVINE_LOST = 11,
-    /* The node has left its mesh, and all operations have ended. From now on each batch is this item. */
-    GRAPEVINE_STOPPED = 12
+    /* The node has left its mesh, and all operations have ended. From now on each batch is this item. `code` and `data`
+     * are an error if it could not hand over its events. */
+    GRAPEVINE_STOPPED = 12,
+    /* With GRAPEVINE_PACKED: successive events without headers, which differ only in their data and in their offsets.
+     * It is as the first one's GRAPEVINE_EVENT, with the data of all in `data`. The field "sizes" has a uint32_t for
+     * each, not aligned. */
+    GRAPEVINE_EVENTS = 13
 };
 
 enum grapevine_flag {
@@ -173,10 +178,15 @@ typedef struct grapevine_publish_options {
     uint32_t copies; /* The event counts as stored only when so many keepers have it, too; up to 16. */
 } grapevine_publish_options;
 
+enum grapevine_subscribe_flag {
+    GRAPEVINE_PACKED = 1 /* Events without headers come as GRAPEVINE_EVENTS, which is faster for small ones. */
+};
+
 typedef struct grapevine_subscribe_options {
     size_t size;
     int64_t from_ms;    /* From this Unix time, by the publishers' clocks. 0: from now. 1: all that is left. */
     const char* cursor; /* From grapevine_cursor(), for the same pattern. It replaces `from_ms`. */
+    uint64_t flags;     /* enum grapevine_subscribe_flag */
 } grapevine_subscribe_options;
 
 /* Releases an error, a batch or a text. NULL is allowed. */
@@ -190,12 +200,13 @@ void grapevine_free(const void* memory);
  * The log goes to stderr, unless there is "log_to=queue". */
 grapevine_error* grapevine_start(const char* const* settings, grapevine_node* node);
 
-/* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 4 s. It first waits up to 2 s for events that are not
- * stored yet, for streams that were closed, and until its last event without `copies` is 2 s old, so that subscribers
- * can fetch that. The operation "stop" of the control socket has the same effect. */
+/* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 11 s. It waits up to 2 s for streams that were closed, and
+ * up to 7 s to hand over its events: to the keepers that are there, or else to its subscribers. The operation "stop" of
+ * the control socket has the same effect. */
 grapevine_error* grapevine_leave(grapevine_node node);
 
-/* Leaves, waits for that, and releases the node with its queue, its descriptor and all its handles. */
+/* Leaves, waits for that, and releases the node with its queue, its descriptor and all its handles. It
+ * does so also if it returns the error of GRAPEVINE_STOPPED. */
 grapevine_error* grapevine_stop(grapevine_node node);
 
 /* A descriptor that is readable while the queue has items. Do not read or close it. */
@@ -284,12 +295,18 @@ grapevine_error* grapevine_set_forwarding(grapevine_node node, const char* const
 grapevine_error* grapevine_publish(grapevine_node node, uint64_t tag, const char* topic, const void* data, size_t size,
                                    const grapevine_publish_options* options);
 
+/* The same for 1 to 65,536 events of one topic, with 16 MiB in all. `data` has their bytes one after another, and
+ * `sizes` says how many each has. There is one DONE, for the last. All get the headers, but a header "event-id" gets
+ * "/1", "/2" and so on appended. */
+grapevine_error* grapevine_publish_many(grapevine_node node, uint64_t tag, const char* topic, const void* data,
+                                        const uint32_t* sizes, size_t count, const grapevine_publish_options* options);
+
 /* Subscribes to the topics that match, such as "acme/orders/eu"; docs/topics.md has the wildcards. Take its items with
  * grapevine_read(). */
 grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription);
 
-/* A line of text that stands for the first `count` items of the subscription, not counting DONE. They must include all
+/* A line of text that stands for the first `count` items of the subscription, not counting DONE, and each event of GRAPEVINE_EVENTS as one. They must include all
  * that came before the last read. It also works after GRAPEVINE_STOPPED. */
 grapevine_error* grapevine_cursor(grapevine_node node, grapevine_handle subscription, uint64_t count, char** cursor);
 

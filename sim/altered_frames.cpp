@@ -201,7 +201,7 @@ private:
         const wire::Position position{rng_.below(2) * rng_.next(), rng_.below(10)};
         const std::vector<wire::LogFrame> frames{wire::OpenLogs{static_cast<wire::ReaderRole>(rng_.below(3)), {"**"}},
                                                  wire::ReadLog{1, log, wire::ReadStart{}},
-                                                 wire::ReadLog{2, log, position},
+                                                 wire::ReadLog{2, log, wire::Span{position, wire::kBeyondAll}},
                                                  wire::LogKept{log.tenant, {{}, position}},
                                                  wire::StopRead{2},
                                                  wire::Park{}};

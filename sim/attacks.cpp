@@ -146,7 +146,7 @@ void ask_for_echoes(HostilePeer& peer, HostileLink& link) {
 void ask_for_events(HostilePeer& peer, HostileLink& link) {
     base::Bytes frames;
     wire::append_frame(frames, wire::OpenLogs{wire::ReaderRole::subscriber, {"**"}});
-    wire::append_frame(frames, wire::ReadLog{1, {link.node, "test"}, wire::Position{}});
+    wire::append_frame(frames, wire::ReadLog{1, {link.node, "test"}, wire::Span{{}, wire::kBeyondAll}});
     peer.ask(link, frames, false);
 }
 

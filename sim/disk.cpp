@@ -41,10 +41,7 @@ base::Status Disk::write(stack::FileName file, std::string_view content, stack::
 }
 
 services::topics::DiskResult Disk::execute(const services::topics::DiskOp& op) {
-    if (op.kind != services::topics::DiskOp::Kind::write) return logs_.execute(op);
-    if (is_full) return {op.number, refuse(op.path)};
-    if (op.at > 0 && !logs_.files.contains(op.path))
-        return {op.number, base::Error{base::ErrorCode::not_found, op.path + ": no such file"}};
+    if (is_full && !op.data.empty()) return {op.number, refuse(op.path)};
     return logs_.execute(op);
 }
 
@@ -63,14 +60,17 @@ std::string Disk::damage_event_file(base::Rng& rng) {
 
 std::set<EventId> Disk::events() const {
     std::set<EventId> all;
-    for (const auto& [path, bytes] : logs_.files)
-        for (base::ByteView rest = bytes; !rest.empty();) {
-            const wire::ScannedRecord record = wire::scan_record(rest, rest.size());
+    for (const auto& [path, bytes] : logs_.files) {
+        const auto name = wire::parse_segment_path(path);
+        for (base::ByteView rest = bytes; name && !rest.empty();) {
+            const wire::ScannedRecord record = wire::scan_record(name->first, rest, rest.size());
             rest = rest.subspan(record.bytes);
-            const auto batch = wire::read_batch(record.batch);
-            for (std::uint32_t i = 0; batch && i < batch->count; ++i)
+            const auto batch = wire::read_batch(name->first, record.content);
+            if (!batch || !wire::is_authentic(*batch)) continue;
+            for (std::uint32_t i = 0; i < batch->count; ++i)
                 all.insert({batch->log.publisher, {batch->first.epoch, batch->first.offset + i}});
         }
+    }
     return all;
 }
 

@@ -28,6 +28,8 @@ public:
     std::string damage_small_file(base::Rng& rng);
     std::string damage_event_file(base::Rng& rng);
 
+    void add_event_file(const std::string& path, base::Bytes content) { logs_.files[path] = std::move(content); }
+
     // The events that are intact here, found without the node's own index.
     [[nodiscard]] std::set<EventId> events() const;
 

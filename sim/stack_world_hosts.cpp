@@ -99,6 +99,7 @@ void StackWorld::destroy(std::size_t node) {
 
 void StackWorld::say_goodbye(std::size_t node) {
     if (auto& state = processes_[node]->state) state->close(now());
+    *machine(node).ends_at += services::topics::kHandOverMax;
     stack(node).leave(now());
     settle(node);
 }

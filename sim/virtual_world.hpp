@@ -83,7 +83,7 @@ public:
     std::size_t add(NodeSpec spec);
     void start(std::size_t node);
     void crash(std::size_t node, Host host);
-    // Graceful: the process says goodbye, then ends by itself within two seconds.
+    // Graceful: the process says goodbye, then ends by itself within two seconds after its hand-over.
     void leave(std::size_t node);
     void pause(std::size_t node);
     void resume(std::size_t node);

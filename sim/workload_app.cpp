@@ -29,7 +29,10 @@ std::size_t size_of(std::uint64_t number) {
 void Workload::hear(std::size_t node, const stack::Event& event) {
     const NodeRun self = life(node);
     std::visit(Overloaded{
-                   [&](const stack::Left&) { judge_.on_left(self, now()); },
+                   [&](const stack::Left&) {
+                       judge_.on_left(self, now());
+                       check_handed_over(node);
+                   },
                    [&](const node::DirectoryChanged& e) {
                        const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
                        if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))

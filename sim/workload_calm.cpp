@@ -275,7 +275,7 @@ void Workload::end_all() {
         kPromisesMax);
     for (std::size_t node = 0; node < size(); ++node)
         if (is_running(node) && node % 2 == 0 && !members_[node].is_keeper) leave(node);
-    run_to(now() + 2100ms);
+    run_to(now() + services::topics::kHandOverMax + 2100ms);
     judge_.check_overdue(now());
 }
 

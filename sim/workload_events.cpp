@@ -26,14 +26,11 @@ base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t siz
     return position;
 }
 
-void Workload::begin_reading(std::size_t node, wire::ReadStart::Kind from) {
+void Workload::begin_reading(std::size_t node, const wire::ReadStart& from) {
     services::Topics& service = owner_.services(node).topics;
     if (const auto before = std::exchange(app(node).subscription, {})) service.unsubscribe(*before, now());
-    EventReader& reader = members_[node].reader.emplace(EventReader{{"test/**", {}, {}}});
-    if (from != wire::ReadStart::Kind::start) {
-        reader.cursor.start = {from, service.unix_ms()};
-        reader.since = now();
-    }
+    EventReader& reader = members_[node].reader.emplace(EventReader{{"test/**", from}});
+    if (from != wire::ReadStart()) reader.since = now();
     resume_reading(node);
 }
 
@@ -42,6 +39,7 @@ void Workload::resume_reading(std::size_t node) {
     if (!reader || app(node).subscription) return;
     const auto id = owner_.services(node).topics.subscribe(reader->cursor, wire::ReaderRole::subscriber, now());
     if (id) app(node).subscription = *id;
+    if (id) store_cursor(node);
     reader->refusal = id ? "" : id.error().message;
 }
 
@@ -63,32 +61,48 @@ void Workload::take_events(std::size_t node) {
         if (const auto* gap = std::get_if<topics::Gap>(&*item)) reader.gaps[gap->log.publisher] = name(gap->reason);
         if (const auto* event = std::get_if<topics::Event>(&*item)) take_event(node, *event);
     }
-    reader.cursor = service.engine().cursor(*app(node).subscription);
+    store_cursor(node);
+}
+
+// As its text keeps it.
+void Workload::store_cursor(std::size_t node) {
+    const wire::Cursor cursor = owner_.services(node).topics.engine().cursor(*app(node).subscription);
+    members_[node].reader->cursor = *wire::parse_cursor(wire::cursor_text(cursor), cursor.pattern);
 }
 
 void Workload::take_event(std::size_t node, const topics::Event& event) {
+    if (members_[node].lies) return;  // It believes its own files.
     EventReader& reader = *members_[node].reader;
     const base::EndpointId& publisher = event.log->publisher;
     const std::string who = to_text(life(node)) + ": event " + std::to_string(event.position.offset);
     const auto known = published_.find({publisher, event.position});
     if (known == published_.end()) return judge_.find(who + " was published by nobody");
-    reader.got.insert(known->first);
+    // An event may come late only if it had no copy at hand, which takes a loss at its publisher or a gap.
+    const Member& author = members_[known->second.node];
+    const bool has_forked = author.has_lost_data || author.was_cloned;
+    if (!reader.got.insert(known->first).second && !has_forked) judge_.find(who + " comes twice");
     const wire::Position last = std::exchange(reader.last[publisher], event.position);
     const bool skips = last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
-    if (event.position <= last || (skips && !reader.gaps.contains(publisher)))
+    // Positions do not tell: a log that has lost an unacknowledged end may go on in a lower epoch.
+    const auto before = published_.find({publisher, last});
+    const bool is_late = before != published_.end() && known->second.content <= before->second.content;
+    if ((is_late || skips) && !has_forked && !reader.gaps.contains(publisher))
         judge_.find(who + " is not the next one");
     if (event.content.payload.size() != known->second.size || !is_pattern(known->second.content, event.content.payload))
         judge_.find(who + " is not what was published");
 }
 
-// Acknowledged, published in this mesh, and intact on the disk of one of its running members.
+// Acknowledged, published in this mesh, and intact on the disk of one of its running members. Liars are shunned, so
+// neither their events nor their disks count.
 std::set<EventId> Workload::events_held(const std::string& mesh) {
     std::set<EventId> held;
     for (std::size_t node = 0; node < size(); ++node)
-        if (is_member(node) && members_[node].mesh == mesh) held.merge(owner_.disk(node).events());
+        if (is_member(node) && members_[node].mesh == mesh && !members_[node].lies)
+            held.merge(owner_.disk(node).events());
     std::erase_if(held, [&](const EventId& id) {
         const auto event = published_.find(id);
-        return event == published_.end() || !event->second.is_acknowledged || members_[event->second.node].mesh != mesh;
+        return event == published_.end() || !event->second.is_acknowledged ||
+               members_[event->second.node].mesh != mesh || members_[event->second.node].lies;
     });
     return held;
 }
@@ -112,6 +126,7 @@ std::string Workload::missed_by(std::size_t node, const std::set<EventId>& held)
 void Workload::await_readers(const std::vector<std::size_t>& nodes, const std::string& when) {
     for (const std::size_t node : nodes) {
         if (!judge_.findings().empty()) return;
+        if (members_[node].lies) continue;
         const std::set<EventId> held = events_held(members_[node].mesh);
         if (!run_until([&] { return missed_by(node, held).empty(); }, kEventMax))
             judge_.find(when + ", " + missed_by(node, held));
@@ -129,14 +144,38 @@ void Workload::check_nothing_deleted() {
                                " has deleted an acknowledged event that nobody else has");
 }
 
+bool Workload::has_other_keeper(std::size_t node) const {
+    for (std::size_t other = 0; other < size(); ++other)
+        if (other != node && is_member(other) && members_[other].is_keeper &&
+            members_[other].mesh == members_[node].mesh)
+            return true;
+    return false;
+}
+
+// A keeper that is granted is believed when it confirms, so this holds only while none lies or loses data.
+void Workload::check_handed_over(std::size_t node) {
+    const topics::Engine& engine = owner_.services(node).topics.engine();
+    const auto is_unsound = [](const Member& one) { return one.lies || one.has_lost_data || one.was_cloned; };
+    if (!engine.hand_over().result() || engine.state().keepers().empty() || members_[node].is_keeper ||
+        std::ranges::any_of(members_, is_unsound))
+        return;
+    std::set<EventId> copied;
+    for (std::size_t other = 0; other < size(); ++other)
+        if (other != node) copied.merge(owner_.disk(other).events());
+    for (const auto& [id, event] : published_)
+        if (event.node == node && event.is_acknowledged && !copied.contains(id))
+            return judge_.find(to_text(life(node)) + " has left without an error, and no keeper has its event " +
+                               std::to_string(id.second.offset));
+}
+
 void Workload::check_events() {
     const std::uint64_t first_token = new_content();
     std::vector<std::size_t> readers;
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node)) continue;
         readers.push_back(node);
-        members_[node].reader ? resume_reading(node) : begin_reading(node, wire::ReadStart::Kind::start);
-        const std::uint32_t copies = has(Feature::keepers) && !members_[node].is_fixed ? 1 : 0;
+        members_[node].reader ? resume_reading(node) : begin_reading(node, {});
+        const std::uint32_t copies = has(Feature::keepers) && !members_[node].is_fixed && !members_[node].lies ? 1 : 0;
         if (const auto position = publish(node, 2000, copies); !position)
             return judge_.find(to_text(life(node)) + " cannot publish in the calm: " + position.error().message);
         world_.turn(node);
@@ -156,7 +195,7 @@ void Workload::check_keepers() {
         members_[node].is_keeper&& members_[node].is_fixed ? keepers.push_back(node) : crash(node, Host::answers);
     run_to(now() + 10s);
     for (const std::size_t node : keepers) {
-        begin_reading(node, wire::ReadStart::Kind::start);
+        begin_reading(node, {});
         world_.turn(node);
     }
     await_readers(keepers, "with only keepers running");
@@ -179,9 +218,20 @@ std::string operation::publish(Workload& w, std::size_t node, base::Rng& rng) {
            (more > 0 ? ", and more for 30 s" : "");
 }
 
+std::string operation::purge(Workload& w, std::size_t node, base::Rng& rng) {
+    const std::size_t other = rng.index(w.size());
+    services::Topics& service = w.owner().services(node).topics;
+    if (!w.world().stack(node).node().is_member(w.world().id(other)) &&
+        service.forget_keeper(w.world().id(other), w.now()))
+        return "keeper " + std::to_string(other);
+    if (!service.purge({"test", w.world().id(other)}, w.now())) return "";
+    w.member(other).has_lost_data = true;
+    return "the events of node " + std::to_string(other);
+}
+
 std::string operation::subscribe(Workload& w, std::size_t node, base::Rng& rng) {
     const bool from_now = rng.chance(0.5);
-    w.begin_reading(node, from_now ? wire::ReadStart::Kind::stored : wire::ReadStart::Kind::start);
+    w.begin_reading(node, from_now ? wire::ReadStart::ago(0) : wire::ReadStart());
     return from_now ? "from now" : "from the start";
 }
 

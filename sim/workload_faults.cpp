@@ -49,7 +49,7 @@ void Workload::resume(std::size_t node) {
 
 // Its time is that of stack.hpp.
 void Workload::leave(std::size_t node) {
-    judge_.begin(Promise::goodbye, life(node), 0, now() + 1500ms, "leaves");
+    judge_.begin(Promise::goodbye, life(node), 0, now() + services::topics::kHandOverMax + 1500ms, "leaves");
     world_.leave(node);
 }
 
@@ -85,14 +85,14 @@ namespace operation {
 namespace {
 
 // The same key comes back after a while, at the same address, another port, or never.
-std::string come_back(Workload& w, std::size_t node, base::Rng& rng) {
+std::string come_back(Workload& w, std::size_t node, base::Rng& rng, base::Duration not_before = {}) {
     if (!w.member(node).is_fixed && !w.member(node).is_issuer && rng.chance(0.2)) {
         if (w.member(node).standing == Standing::member) w.member(node).standing = Standing::retired;
         return ", for good";
     }
     const bool moves = !w.member(node).is_fixed && rng.chance(0.5);
     const base::Duration pause = rng.chance(0.3) ? 2s : rng.between(1600ms, 6s);
-    w.later(pause, [&w, node, moves] {
+    w.later(not_before + pause, [&w, node, moves] {
         if (w.world().power(node) != Power::off) return;
         if (moves) w.world().change_address(node, World::Notice::no);
         w.start(node);
@@ -111,7 +111,10 @@ std::string crash(Workload& w, std::size_t node, base::Rng& rng) {
 std::string leave(Workload& w, std::size_t node, base::Rng& rng) {
     if (w.judge().awaits(Promise::goodbye, w.life(node), 0)) return "";
     w.leave(node);
-    return "politely" + come_back(w, node, rng);
+    const bool hands_over = w.is_running(node) && w.stack(node).node().is_handing_over();
+    const base::Duration longer = hands_over ? services::topics::kHandOverMax : 0s;
+    w.hold_faults(longer);
+    return "politely" + come_back(w, node, rng, longer);
 }
 
 std::string move(Workload& w, std::size_t node, base::Rng& rng) {

@@ -79,6 +79,10 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) co
         case no_neighbor:
         case mesh_lost: return world_.process(node).stack.node().directory_size() == 1;
         case not_reachable: return !members_[node].is_fixed && world_.process(node).reached_at.empty();
+        case events_at_risk:
+            if (issue.subject.starts_with("keeper "))
+                return !is_member(*world_.find(*base::EndpointId::parse(issue.subject.substr(7))));
+            return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
         default: return false;
     }
 }

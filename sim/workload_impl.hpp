@@ -84,6 +84,7 @@ struct Member {
     bool has_token_mesh = false;
     bool is_issuer = false;  // It is never retired: it may be the only one to know of a removal.
     bool is_keeper = false;
+    bool lies = false;           // About the logs of others.
     bool has_lost_data = false;  // Its disk was damaged or restored.
     bool was_cloned = false;
     std::optional<EventReader> reader;
@@ -163,7 +164,7 @@ public:
     std::uint64_t new_content() { return ++contents_ << 20U; }
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
     // Begins to read all that the workload publishes, in place of the reader before.
-    void begin_reading(std::size_t node, wire::ReadStart::Kind from);
+    void begin_reading(std::size_t node, const wire::ReadStart& from);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
     void say(std::size_t node, quic::ConnectionRef connection, quic::StreamRef stream);
@@ -200,6 +201,8 @@ private:
     [[nodiscard]] std::string missed_by(std::size_t node, const std::set<EventId>& held);
     void await_readers(const std::vector<std::size_t>& nodes, const std::string& when);
     void check_nothing_deleted();
+    void check_handed_over(std::size_t node);
+    [[nodiscard]] bool has_other_keeper(std::size_t node) const;
     void check_keepers();
 
     // workload_health.cpp
@@ -218,6 +221,7 @@ private:
     void hear(std::size_t node, const stack::DeliveryReport& report);
     void hear(std::size_t node, const stack::ByteStreamEvent& event);
     void take_events(std::size_t node);
+    void store_cursor(std::size_t node);
     void hear(std::size_t node, const node::TopicReceived& received);
     void hear(std::size_t node, const quic::Event& event);
     void handle(std::size_t node, const delivery::Handle& handle);

@@ -22,6 +22,10 @@ std::string call(Workload& w, std::size_t node, base::Rng& rng);
 // workload_events.cpp
 std::string publish(Workload& w, std::size_t node, base::Rng& rng);
 std::string subscribe(Workload& w, std::size_t node, base::Rng& rng);
+std::string purge(Workload& w, std::size_t node, base::Rng& rng);
+
+// workload_lies.cpp
+std::string lie(Workload& w, std::size_t node, base::Rng& rng);
 
 // workload_members.cpp
 std::string invite(Workload& w, std::size_t node, base::Rng& rng);

@@ -113,7 +113,7 @@ std::string damage_events(Workload& w, std::size_t node, base::Rng& rng) {
     w.member(node).has_lost_data = true;
     const bool restarts = rng.chance(0.5);
     if (restarts) w.restart(node, [] {});
-    return "a segment" + what.substr(what.find(' ')) + (restarts ? ", and it restarts" : "");
+    return "an event file" + what.substr(what.find(' ')) + (restarts ? ", and it restarts" : "");
 }
 
 std::string fill_disk(Workload& w, std::size_t node, base::Rng& rng) {

@@ -32,7 +32,7 @@ ASKING = {
 BY_HELP = {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events", "node", "serve", "send", "request",
            "why", "bench", "collect", "console", "top", "trace ls", "trace show", "boot", "spans", "metrics", "gossip",
            "listen", "connect", "relay", "lab nat", "ticket show", "mesh show", "mesh give", "mesh trust", "mesh distrust",
-           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "init", "join", "remove", "peer",
+           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "purge", "init", "join", "remove", "peer",
            "mesh delegate"}
 
 

@@ -2,9 +2,11 @@
 """`grapevine pub`, `sub` and `topics` with real nodes and real files."""
 
 import contextlib
+import itertools
 import json
 import os
 import signal
+import subprocess
 import sys
 
 import cli_support as cli
@@ -51,7 +53,7 @@ def payloads(told):
 
 
 def segments(node):
-    return sorted(path for path in (node.folder / "events").rglob("*") if path.is_file())
+    return sorted(path for path in (node.folder / "events").glob("*/*/*") if path.is_file())
 
 
 def a_publisher_that_appears_later_in_another_mesh_is_heard(home):
@@ -119,12 +121,12 @@ def a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone(home):
         file.chmod(0)
         (node.folder / "events" / "lost+found").mkdir(mode=0)
         node = nodes.start("writer", under=as_owner)
-        for words in ("pub", "acme/x", "new"), ("sub", "acme/x"):
-            code, _, err = node.run(*words)
-            assert code == 1 and file.name in err, (code, err)
-        assert "event_log" in node.run("health", "--json")[1]
+        assert file.name in node.run("health", "--json")[1]
+        pub(node, "other/x", "other\n")
+        assert payloads(history(node, "other/x")) == "other\n"
         file.chmod(0o600)
-        cli.wait_until(lambda: node.run("pub", "acme/x", "new")[0] == 0, 30, "the log is opened")
+        cli.wait_until(lambda: "event_log" not in node.run("health", "--json")[1], 30, "the file is read")
+        pub(node, "acme/x", "new\n")
         assert payloads(history(node, "acme/x")) == "kept\nnew\n"
 
 
@@ -150,7 +152,7 @@ def nothing_acknowledged_is_lost_when_all_are_killed_in_turn(home):
         assert not (found := topics.findings([publisher], [subscriber])), found
 
 
-def a_torn_tail_is_cut_off_and_said(home):
+def a_torn_tail_is_ignored_and_said(home):
     with Nodes(home) as nodes:
         node = nodes.start("writer")
         pub(node, "acme/x", "kept\n")
@@ -162,7 +164,7 @@ def a_torn_tail_is_cut_off_and_said(home):
         pub(node, "acme/x", "new\n")
         after = history(node, "**")
         assert payloads(after) == "kept\nnew\n" and after[1]["epoch"] > before[1]["epoch"], after
-        assert "cut off" in node.errors(), node.errors()
+        assert "torn tail" in node.errors(), node.errors()
 
 
 def damage_is_a_gap_unless_a_keeper_has_the_events(home):
@@ -183,15 +185,112 @@ def damage_is_a_gap_unless_a_keeper_has_the_events(home):
         assert payloads(history(reader, "acme/**")) == "first\nsecond\nthird\n"
 
 
-def what_has_expired_is_a_gap(home):
+def what_has_expired_is_a_gap_only_for_a_cursor(home):
     with Nodes(home) as nodes:
         node = nodes.start("writer", "--retention-size", "256KiB")
+        history(node, "acme/**", "--cursor", home / "cursor")
         for first in range(0, 1000, 50):
             pub(node, "acme/x", lines(first, first + 50, 1000))
-        gap, *rest = history(node, "acme/**")
+        gap, *rest = history(node, "acme/**", "--cursor", home / "cursor")
         assert (gap["event"], gap["reason"], gap["from"]["offset"]) == ("gap", "expired", 0), gap
+        assert history(node, "acme/**") == rest
         assert payloads(rest) == lines(gap["to"]["offset"], 1000, 1000)
         assert sum(path.stat().st_size for path in segments(node)) < 400_000
+
+
+def three_keepers_heal_each_other(home):
+    def wipe(files):
+        for file in files:
+            file.unlink()
+
+    def truncate(files):
+        for file in files:
+            os.truncate(file, file.stat().st_size // 2)
+
+    def flip(files):
+        for file in files:
+            data = bytearray(file.read_bytes())
+            data[len(data) // 2] ^= 1
+            file.write_bytes(data)
+
+    def is_whole(keeper):
+        rows = [row for log in keeper.ask("topics")["logs"] for row in log["holders"] if row["name"] == keeper.name]
+        return sum(row["end"] - row["first"] - row["missing"] for row in rows) == published and keeper.ask("status")["counters"]["events.kept"]
+
+    with Nodes(home) as nodes:
+        nodes.start("seed")
+        keepers = {kind: nodes.start(kind, "--keep", "acme/**") for kind in ("one", "two", "three")}
+        published = 0
+        for number, (kind, harm) in enumerate(itertools.product(list(keepers), (wipe, truncate, flip))):
+            writer = nodes.start(f"writer{number}")
+            for _ in range(3):
+                pub(writer, "acme/x", lines(published, published + 10), "--copies", 3, "--timeout", "30s")
+                published += 10
+            assert (writer.end(), keepers[kind].end()) == (0, 0)
+            harm(segments(keepers[kind]))
+            keepers[kind] = nodes.start(kind, "--keep", "acme/**")
+            cli.wait_until(lambda: is_whole(keepers[kind]), 60, f"keeper {kind} is whole after {harm.__name__}", look_ms=200)
+        for keeper in keepers.values():
+            assert keeper.end() == 0
+        for kind in keepers:
+            alone = nodes.start(kind, "--keep", "acme/**")
+            out = alone.run("sub", "acme/**", "--from", "start", "--until-caught-up")[1]
+            assert sorted(map(int, out.split())) == list(range(published)), kind
+            assert alone.end() == 0
+
+
+def a_keeper_that_is_away_is_awaited_until_it_is_purged(home):
+    with Nodes(home) as nodes:
+        seed, keeper, writer = nodes.start("seed"), nodes.start("keeper", "--keep", "acme/**"), nodes.start("writer")
+        pub(writer, "acme/x", "kept\n", "--copies", 1, "--timeout", "30s")
+        assert (writer.end(), keeper.end()) == (0, 0)
+        for node in seed, nodes.start("newcomer"):
+            code, _, err = node.run("sub", "acme/**", "--from", "start", "--until-caught-up")
+            assert code == 3 and "this keeper is away" in err, (code, err)
+        seed.ask("purge", "--keeper", keeper.name)
+        assert payloads(history(seed, "acme/**")) == ""
+
+
+def a_retry_with_an_id_is_taken_once_and_a_purge_deletes(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        pub(node, "acme/x", "a\nb\n", "--id", "job")
+        node.end(signal.SIGKILL)
+        node = nodes.start("writer")
+        told = json.loads(node.run("pub", "acme/x", "--id", "job", "--json", stdin=b"a\nb\nc\n")[1])
+        assert (told["stored"], told["duplicates"]) == (3, 2), told
+        assert payloads(history(node, "acme/x")) == "a\nb\nc\n"
+        for words, code, said in ((("pub", "acme/x", "d", "--id", "x" * 129), 2, "128"), (("purge", "nobody"), 4, "no log"),
+                                  (("purge", "--publisher", "abcdef01"), 4, "no such publisher"), (("purge",), 2, "TENANT")):
+            result = node.run(*words)
+            assert result[0] == code and said in result[2], (words, result)
+        assert node.ask("purge", "--publisher", node.name)["events"] == 3
+        assert payloads(history(node, "acme/x")) == ""
+        cli.wait_until(lambda: all(path.suffix == ".expired" for path in segments(node)), 30, "its files are gone")
+
+
+def a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        with cli.Program(home, "sub", "acme/x", "--json", "--cursor", home / "cursor") as first:
+            first.event("caught_up", 30)
+            code, _, err = node.run("sub", "acme/x", "--cursor", home / "cursor")
+            assert code == 1 and "another" in err, (code, err)
+        pub(node, "acme/x", "\x1b]52;c;aGk=\x07\u009b\u00e4\n")
+        screen, terminal = os.openpty()
+        subprocess.run([cli.BIN / "grapevine", "sub", "acme/x", "--from", "start", "--count", "1", "--data-dir", node.folder], stdout=terminal, check=True)
+        assert os.read(screen, 4096).decode() == "\\x1b]52;c;aGk=\\x07\\x9b\u00e4\r\n"
+
+
+def an_export_that_is_interrupted_does_not_succeed(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        pub(node, "acme/x", lines(0, 5000, 1000))
+        words = cli.BIN / "grapevine", "sub", "acme/x", "--from", "start", "--until-caught-up", "--data-dir", node.folder
+        with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as sub:
+            sub.stdout.readline()  # The rest is more than all buffers take.
+            sub.terminate()
+            assert b"interrupted" in sub.communicate(timeout=60)[1] and sub.returncode == 3
 
 
 def refuses_when_full(node, words):
@@ -287,8 +386,10 @@ if __name__ == "__main__":
              events_outlive_their_publisher, nothing_acknowledged_is_lost_when_all_are_killed_in_turn,
              clients_that_gave_up_on_keepers_hold_up_nobody,
              a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone,
-             a_torn_tail_is_cut_off_and_said, damage_is_a_gap_unless_a_keeper_has_the_events, what_has_expired_is_a_gap,
-             a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
+             a_torn_tail_is_ignored_and_said, damage_is_a_gap_unless_a_keeper_has_the_events, what_has_expired_is_a_gap_only_for_a_cursor,
+             three_keepers_heal_each_other, a_keeper_that_is_away_is_awaited_until_it_is_purged,
+             a_retry_with_an_id_is_taken_once_and_a_purge_deletes, a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes,
+             an_export_that_is_interrupted_does_not_succeed, a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
              the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,
              up_has_a_stream_and_each_event_is_a_trace]
     if os.geteuid() != 0:

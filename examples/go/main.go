@@ -71,7 +71,11 @@ func main() {
 	if err := asError(C.grapevine_start(&settings[0], &node)); err != nil {
 		log.Fatal(err)
 	}
-	defer func() { _ = asError(C.grapevine_stop(node)) }()
+	defer func() {
+		if err := asError(C.grapevine_stop(node)); err != nil {
+			log.Print(err)
+		}
+	}()
 	go dispatch(node)
 
 	var askers sync.WaitGroup

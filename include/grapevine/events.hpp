@@ -1,7 +1,8 @@
 #pragma once
 
 /// Event streams (docs/topics.md). A publisher writes to its own log, also while it is offline. A subscriber gets every
-/// event once and in its publisher's order, or is told what is gone.
+/// event once and in its publisher's order, or is told of a gap. An event whose only copy turns up after later ones
+/// were delivered comes late, with a lower position than they had.
 ///
 /// A topic is "acme/orders/eu": up to 16 parts and 255 characters. The first part is the tenant
 /// ([a-z0-9][a-z0-9-]{0,62}); the others have letters, digits and "-_.:@=+". In a pattern, "*" stands for one part, and
@@ -28,8 +29,9 @@ struct EventLogOptions {
     /// Makes the node a keeper: it copies the events of other nodes that match, and serves them. At most 16 patterns.
     /// It needs a data directory.
     std::vector<std::string> keep{};
-    /// For each tenant. Beyond this size, or age, the oldest events expire, a sixteenth at a time. 0 bytes stand for
-    /// 1 GiB on disk and 64 MiB in memory.
+    /// For each tenant. Beyond this size, or age, the oldest events expire, a sixteenth at a time. Only the time for
+    /// which the node runs counts, and its own events do not age while a keeper waits for them. 0 bytes stand for 1 GiB
+    /// on disk and 64 MiB in memory.
     std::uint64_t retention_bytes = 0;
     std::chrono::seconds retention_age = std::chrono::days(7);
     /// Bytes by tenant, in place of `retention_bytes`: such a tenant's new events are refused while it has so much.
@@ -44,7 +46,9 @@ struct Position {
 };
 
 /// Names and values. At most 32, and 8 KiB in all; a name is printable ASCII without spaces. "traceparent" carries a
-/// W3C trace context.
+/// W3C trace context. "event-id", of 1 to 128 bytes, makes it safe to publish again: a log takes an id only once within
+/// an hour of its node's running time and its last 65,536 ids, also across restarts. A repeated event gets the
+/// position of the first.
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
 struct PublishOptions {
@@ -62,25 +66,25 @@ struct Event {
     Headers headers;
 };
 
-/// Events that will not come. They may include some of topics that the pattern does not match.
+/// Events that no holder has at present. They may include some of topics that the pattern does not match.
 struct Gap {
     enum class Reason {
-        expired,     ///< They are older than what any reachable holder has.
-        missing,     ///< They are damaged, were never copied, or are withheld.
-        superseded,  ///< Their publisher had lost them, and a copy turned up after later events were delivered.
-        denied       ///< No authority that this node knows had granted their topic to the publisher.
+        expired,  ///< They are older than what any reachable holder has.
+        missing,  ///< They are damaged, were never copied, or are withheld.
+        denied    ///< No authority that this node knows had granted their topic to the publisher.
     };
     std::string publisher_id;
     std::string tenant;
     Position from, to;  ///< Without `to`.
     Reason reason = Reason::expired;
 };
-/// "expired", "missing", "superseded", "denied".
+/// "expired", "missing", "denied".
 [[nodiscard]] std::string_view to_text(Gap::Reason reason);
 
 /// All was delivered that the reachable holders had. It comes once, and again after a holder has appeared with more.
 struct CaughtUp {
-    std::size_t unreachable = 0;  ///< Holders that may have more; Subscription::waiting_for() names them.
+    /// Keepers that are away, and holders that do not answer. Subscription::waiting_for() names them.
+    std::size_t unreachable = 0;
 };
 
 /// Something about one holder: a publisher or a keeper.
@@ -95,7 +99,7 @@ using Notification = std::variant<Event, Gap, CaughtUp, HolderNote>;
 struct SubscribeOptions {
     enum class From {
         now,    ///< What reaches a holder from now on, and perhaps what did in the last round trip.
-        start,  ///< All that is left. What has expired is reported as a gap.
+        start,  ///< From the oldest event that is kept.
         time    ///< From the first event that was published at `time` or later, by its publisher's clock.
     };
     From from = From::now;
@@ -113,7 +117,7 @@ public:
     /// Nothing: the callback of Node::subscribe() is called when there is more. Events that are not taken stay with
     /// their holders, but for a few MiB.
     [[nodiscard]] std::optional<Notification> next();
-    /// A line of text that stands for all that next() has returned, of about 130 characters for each publisher. Whoever
+    /// A line of text that stands for all that next() has returned, of about 80 characters for each publisher. Whoever
     /// stores it together with its results processes each event exactly once. Once the node has gone, it is the
     /// one that was returned last.
     [[nodiscard]] std::string cursor() const;

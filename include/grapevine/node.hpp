@@ -421,10 +421,16 @@ public:
     void on_publish_room(std::function<void()> listener);
     /// Subscribes to all topics that match, of all publishers in this mesh and in others, also of those that appear
     /// later. `readable` is called when Subscription::next() has something, at first and after it has returned nothing.
-    /// Errors: invalid (pattern; a cursor that is damaged, of another pattern, or from the future; such a time),
+    /// Errors: invalid (pattern; a cursor that is damaged or of another pattern; a time in the future),
     /// denied, exhausted (256 subscriptions).
     Result<std::unique_ptr<Subscription>> subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                     std::function<void(Subscription&)> readable);
+
+    /// Leaves the mesh. First it hands over its own events, for up to 7 s: to the keepers that are there, or else to
+    /// its subscribers. The goodbye takes up to 2 s more. `done` gets an error if events were not handed over; it says
+    /// whether they stay on this node's disk. The node must stay alive until then.
+    void shutdown(std::function<void(const Status&)> done);
+    using Endpoint::shutdown;  ///< The same; the error is only in the log.
 
     /// The loop on which it was started.
     [[nodiscard]] Loop& loop() const { return loop_; }

@@ -30,9 +30,17 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has the issue {{ $labels.kind }}."
           action: grapevine health
+      - alert: GrapevineEventsAtRisk
+        # The node itself has waited for a minute. It shows lost events for ten.
+        expr: max by (mesh, node) (grapevine_alert{kind="events_at_risk"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} has events with fewer copies than wanted, or has lost some."
+          action: grapevine health; grapevine topics
       - alert: GrapevineWarning
         # Among them are no_issuer, issuer_expires_soon, relay_unreachable and certificate_expiring.
-        expr: max by (mesh, node, kind) (grapevine_alert{severity="warning"})
+        expr: max by (mesh, node, kind) (grapevine_alert{severity="warning", kind!="events_at_risk"})
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -22,6 +22,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, mesh: m, node: m.db.1}
             exp_annotations: {summary: m.db.1 has died., action: grapevine why m.db.1}
+  - name: events at risk are told once, and soon
+    interval: 1m
+    input_series:
+      - {series: 'grapevine_alert{kind="events_at_risk",severity="warning",mesh="m",node="m.db.1"}', values: 1x15}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname!="GrapevineConsoleDown"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="GrapevineEventsAtRisk"}', value: 1}]
+    alert_rule_test:
+      - {eval_time: 12m, alertname: GrapevineWarning}
   - name: each other rule fires
     interval: 1m
     input_series:

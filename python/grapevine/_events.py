@@ -6,8 +6,10 @@ import contextlib
 import ctypes
 import datetime
 import functools
+import itertools
+import struct
 from collections.abc import AsyncIterator
-from typing import Literal
+from typing import Any, Literal
 
 from . import _native as native
 from ._errors import ClosedError, InvalidError
@@ -39,6 +41,19 @@ def _convert(item: Item) -> Notification:
     return CaughtUp(offset) if kind == native.CAUGHT_UP else Note(peer, item.text())
 
 
+def _expand(item: Item) -> list[Notification]:
+    """The loops over packed events all run within the interpreter, which is several times as fast as Python code."""
+    if item.kind != native.EVENTS:
+        return [_convert(item)]
+    same = itertools.repeat
+    new: Any = tuple.__new__
+    sizes = memoryview(item.fields[0][1]).cast("I")
+    payloads = struct.Struct(("%ds" * len(sizes)) % tuple(sizes)).unpack(item.data)
+    positions = map(new, same(Position), zip(same(item.epoch), itertools.count(item.offset)))
+    members = zip(same(item.name), payloads, same(item.peer), positions, same(item.time_ms / 1000), iter(dict, None))
+    return list(map(new, same(Event), members))
+
+
 def _complain(told: Notification) -> None:
     """An iteration over events alone must not skip bad news in silence."""
     if isinstance(told, Gap):
@@ -67,9 +82,11 @@ class Subscription(Resource):
             ctypes.sizeof(native.SubscribeOptions),
             _from_ms(start),
             None if cursor is None else native.text("cursor", cursor),
+            native.PACKED,
         )
         self._items: collections.deque[Item] = collections.deque()
-        self._count = 0  # Of the items that were returned.
+        self._ready: collections.deque[Notification] = collections.deque()  # Made of the items before those.
+        self._count = 0  # Of the notifications that were returned.
         self._last_cursor = ""
         self._has_read = asyncio.Event()  # It is clear while a read is under way.
         self._has_read.set()
@@ -98,7 +115,8 @@ class Subscription(Resource):
     @property
     def buffered(self) -> int:
         """How many notifications can be taken without waiting. Where it is 0 is a good place to store the cursor."""
-        return len(self._items)
+        self._expand_items()
+        return len(self._ready)
 
     def waiting_for(self) -> list[Note]:
         """The publishers and keepers that have not answered, or have events that are still to come."""
@@ -118,7 +136,7 @@ class Subscription(Resource):
 
     async def _fill(self) -> bool:
         """False: it is closed. A read fails only for that reason, or because the node is about to stop."""
-        while self._is_open and not self._items:
+        while self._is_open and not self._has_next():
             if self._has_read.is_set():
                 if failed := native.read(self._queue.node, self._read_tag, self._handle):
                     native.free(failed)
@@ -129,24 +147,50 @@ class Subscription(Resource):
         return self._is_open
 
     def _has_next(self) -> bool:
-        return self._is_open and bool(self._items)
+        return self._is_open and bool(self._ready or self._items)
+
+    # In these three there is no call between two changes, so neither a signal nor another thread comes between them.
+    def _expand_items(self) -> None:
+        while self._items:
+            told = _expand(self._items[0])
+            del self._items[0]
+            self._ready += told
 
     def _take(self) -> Notification | None:
-        told = _convert(self._items[0]) if self._items else None
-        if told is None or not self._is_open:
+        if not self._ready:
+            self._expand_items()
+        if not self._ready or not self._is_open:
             return None
-        # There is no call from the test to the return, so neither a signal nor another thread comes between.
-        del self._items[0]
+        told = self._ready[0]
+        del self._ready[0]
         self._count += 1
         return told
 
+    def _take_events(self) -> list[Event]:
+        self._expand_items()
+        events: list[Event] = [told for told in self._ready if told.__class__ is Event]  # type: ignore[misc]
+        count, empty = len(self._ready), collections.deque[Notification]()
+        for told in self._ready if len(events) < count else ():
+            _complain(told)
+        if not self._is_open:
+            return []
+        self._ready = empty
+        self._count += count
+        return events
+
     def _take_event(self) -> Event | None:
-        while self._is_open and self._items:
-            if self._items[0].kind == native.EVENT:
-                return self._take()  # type: ignore[return-value]
-            _complain(_convert(self._items[0]))
-            self._take()
-        return None
+        while (told := self._take()) is not None and told.__class__ is not Event:
+            _complain(told)
+        return told  # type: ignore[return-value]
+
+    async def batches(self) -> AsyncIterator[list[Event]]:
+        """As iterating, but gives all events that have arrived as one list, which is faster for small ones.
+
+        A list has 1 to about 16,000 events. `cursor` includes all of them, so store it after each list.
+        """
+        while await self._fill():
+            if events := self._take_events():
+                yield events
 
     async def notifications(self) -> AsyncIterator[Notification]:
         """Each `Event`, and between them each `Gap`, `CaughtUp` and `Note`."""

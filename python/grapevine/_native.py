@@ -11,9 +11,10 @@ from typing import Any, NamedTuple
 from ._errors import Error, InvalidError, error_of
 
 OK, CLOSED, HANDLER_FAILED = 0, 8, 15
-DONE, MESSAGE, STREAM, EVENT, GAP, CAUGHT_UP, NOTE, MEMBER, ISSUE, LOG, LOST, STOPPED = range(1, 13)
+DONE, MESSAGE, STREAM, EVENT, GAP, CAUGHT_UP, NOTE, MEMBER, ISSUE, LOG, LOST, STOPPED, EVENTS = range(1, 14)
 IS_REQUEST, IS_VOUCHED, HANDLED, MAYBE_HANDLED, IS_CRITICAL, HAS_ENDED = 1, 2, 4, 8, 16, 32
 IDEMPOTENT, ORDERED = 1, 2
+PACKED = 1
 
 Buffer = bytes | bytearray | memoryview
 
@@ -35,7 +36,7 @@ class PublishOptions(ctypes.Structure):
 
 
 class SubscribeOptions(ctypes.Structure):
-    _fields_ = [("size", c_size_t), ("from_ms", c_int64), ("cursor", c_char_p)]
+    _fields_ = [("size", c_size_t), ("from_ms", c_int64), ("cursor", c_char_p), ("flags", c_uint64)]
 
 
 _ERROR, _BATCH, _FIELD = struct.Struct("IP"), struct.Struct("PN"), struct.Struct("PPN")
@@ -78,6 +79,7 @@ finish = _function(_QUICK, "finish", _NUMBER, _NUMBER)
 reset = _function(_QUICK, "reset", _NUMBER, _NUMBER, c_uint32)
 set_forwarding = _function(_WAITING, "set_forwarding", _NUMBER, POINTER(c_char_p))
 publish = _function(_QUICK, "publish", _NUMBER, _NUMBER, c_char_p, *_DATA, POINTER(PublishOptions))
+publish_many = _function(_QUICK, "publish_many", _NUMBER, _NUMBER, c_char_p, c_char_p, *_DATA, POINTER(PublishOptions))
 subscribe = _function(_WAITING, "subscribe", _NUMBER, c_char_p, POINTER(SubscribeOptions), POINTER(_NUMBER))
 cursor = _function(_WAITING, "cursor", _NUMBER, _NUMBER, c_uint64, POINTER(c_void_p))
 waiting_for = _function(_WAITING, "waiting_for", _NUMBER, _NUMBER, POINTER(c_void_p))

@@ -1,12 +1,13 @@
 """The node."""
 
+import array
 import asyncio
 import ctypes
 import functools
 import logging
 import math
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any
 
 from . import _native as native
@@ -109,6 +110,24 @@ def _on_stored(stored: "asyncio.Future[Position]", item: Item) -> None:
         stored.set_result(tuple.__new__(Position, (item.epoch, item.offset)))
 
 
+def is_failure(raised: BaseException | None) -> bool:
+    """Whether a block ends with an exception that an error of the hand-over must not hide."""
+    return raised is not None and not (isinstance(raised, SystemExit) and not raised.code)
+
+
+async def _stored(
+    append: Callable[[], Awaitable[Awaitable[Position]]], topic: str, copies: int, timeout: float | None
+) -> Position:
+    if timeout is None:
+        return await (await append())
+    seconds = _seconds(timeout, math.inf)
+    try:
+        return await asyncio.wait_for(_stored(append, topic, copies, None), seconds)
+    except asyncio.TimeoutError:
+        where = f"with {copies} keepers" if copies else "here"
+        raise DeadlineError(f"{topic}: not stored {where} within {timeout} s", code="deadline") from None
+
+
 class Forwarding(Resource):
     """A rule of `Node.expose` or `Node.forward`. Closing it withdraws the rule."""
 
@@ -171,7 +190,7 @@ class Node:
         self._settings = native.flatten([*named.items(), *settings.items()])
         self._rules: list[list[tuple[str, object]]] = [[pair for pair in self._settings if pair[0] in _RULES]]
         self._queue: Queue | None = None
-        self._was_started = False
+        self._was_started = self._has_raised = False
 
     async def start(self) -> None:
         """Starts the node, once. It goes on to look for its mesh; messages that are sent meanwhile wait for that.
@@ -189,13 +208,27 @@ class Node:
         node = await start_in_thread(settings) if has_token else native.opened(native.start, settings)
         self._queue = Queue(node, asyncio.get_running_loop())
 
-    async def close(self) -> None:
-        """Leaves the mesh, which takes at most 6 s. A second call does nothing.
+    async def close(self) -> bool:
+        """Leaves the mesh, which takes at most 13 s. A second call does nothing.
 
-        Events that are not stored yet, streams that were closed, and handlers of messages get a moment to finish. It
-        stays until its last event is 2 s old, so that subscribers can fetch that. Then open streams are reset, handlers
-        are cancelled, and whoever still waits gets a ClosedError; such a message may have been handled.
+        Streams that were closed, and handlers of messages, get a moment to finish. It hands over its events for up to
+        7 s: to the keepers that are there, or else to its subscribers. Then open streams are reset, handlers are
+        cancelled, and whoever still waits gets a ClosedError; such a message may have been handled.
+
+        Returns whether all events were handed over. If not, they stay in `data_dir` for the next start, and the log
+        says so. Without a `data_dir` they are lost, and it raises Error instead.
         """
+        await self._leave()
+        return self._is_handed_over()
+
+    def _is_handed_over(self) -> bool:
+        failure = self._queue.failure if self._queue is not None and not self._queue.is_inherited else None
+        if failure is not None and all(key != "data_dir" for key, _ in self._settings) and not self._has_raised:
+            self._has_raised = True
+            raise failure
+        return failure is None
+
+    async def _leave(self) -> None:
         queue = self._queue
         if queue is None or queue.is_inherited:
             return
@@ -220,8 +253,8 @@ class Node:
         await self.start()
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _kind: object, raised: BaseException | None, _trace: object) -> None:
+        await (self._leave() if is_failure(raised) else self.close())
 
     def _started(self) -> Queue:
         if self._queue is None:
@@ -404,7 +437,7 @@ class Node:
         """Appends an event of up to 16 MiB to this node's own log, also offline, and waits until it is stored.
 
         Stored means on disk if the node has a `data_dir`. Subscribers fetch it from this node while that runs, or from
-        a keeper. For many events, `publish_async` is much faster.
+        a keeper. For many events, `publish_async` and `publish_many` are much faster.
 
         topic: such as "acme/orders/eu". The first part is the tenant; events are ordered within a tenant.
         headers: at most 32, and 8 KiB in all. OpenTelemetry's current span is added as "traceparent".
@@ -414,14 +447,28 @@ class Node:
         Raises DeniedError without a grant, and Error with the code "exhausted" for a quota or a full disk. An event
         whose call fails or is cancelled may be delivered all the same.
         """
-        if timeout is None:
-            return await (await self.publish_async(topic, data, headers=headers, copies=copies))
-        seconds = _seconds(timeout, math.inf)
-        try:
-            return await asyncio.wait_for(self.publish(topic, data, headers=headers, copies=copies), seconds)
-        except asyncio.TimeoutError:
-            where = f"with {copies} keepers" if copies else "here"
-            raise DeadlineError(f"{topic}: not stored {where} within {timeout} s", code="deadline") from None
+        return await _stored(lambda: self.publish_async(topic, data, headers=headers, copies=copies), topic, copies, timeout)
+
+    async def publish_many(
+        self,
+        topic: str,
+        payloads: Iterable[Buffer],
+        *,
+        headers: Mapping[str, str] | None = None,
+        copies: int = 0,
+        timeout: float | None = None,
+    ) -> Position:
+        """As `publish`, with one event for each payload: 1 to 65,536, and 16 MiB in all. Returns the last position.
+
+        All get the headers, but a header "event-id" gets "/1", "/2" and so on appended, so each call needs an id of its own.
+        After an error, the first ones
+        may be delivered all the same.
+        """
+        parts = list(payloads)
+        if set(map(type, parts)) != {bytes}:
+            parts = [native.data("payloads", part) for part in parts]
+        packed = b"".join(parts), array.array("I", map(len, parts)).tobytes(), len(parts)
+        return await _stored(lambda: self._append(native.publish_many, topic, packed, headers, copies), topic, copies, timeout)
 
     async def publish_async(
         self, topic: str, data: Buffer, *, headers: Mapping[str, str] | None = None, copies: int = 0
@@ -430,12 +477,17 @@ class Node:
 
         Events keep the order of the calls. It waits only while 65,536 events or 64 MiB are not stored yet.
         """
-        queue, to, payload = self._on_loop(), native.text("topic", topic), native.data("data", data)
+        return await self._append(native.publish, topic, _sized(data), headers, copies)
+
+    async def _append(
+        self, function: Any, topic: str, payload: tuple[object, ...], headers: Mapping[str, str] | None, copies: int
+    ) -> "asyncio.Future[Position]":
+        queue, to = self._on_loop(), native.text("topic", topic)
         tag, stored = queue.new_tag(), queue.loop.create_future()
         options = _publish_options(headers, copies)
 
         def begin() -> int | None:
-            failed: int | None = native.publish(queue.node, tag, to, payload, len(payload), options)
+            failed: int | None = function(queue.node, tag, to, *payload, options)
             if not failed:
                 queue.receivers[tag] = functools.partial(_on_stored, stored)
             return failed

@@ -34,7 +34,8 @@ os.register_at_fork(after_in_child=_note_fork)
 
 def _stop_forgotten(node: int, process: int) -> None:
     if os.getpid() == process:
-        native.free(native.stop(node))
+        if (failed := native.stop(node)) and (error := native.take_error(failed)).code != "closed":
+            log.warning("%s", error)
         warnings.warn("unclosed grapevine.Node", ResourceWarning, stacklevel=1)
 
 
@@ -130,6 +131,7 @@ class Queue:
         self.tasks: set[asyncio.Task[None]] = set()  # Of handlers, until they end.
         self.flushing: set[asyncio.Future[None]] = set()  # Of streams that are closed, and still write.
         self.stopped = asyncio.Event()
+        self.failure: Error | None = None  # Of the hand-over.
         self._items: collections.deque[Item] = collections.deque()
         self._batch = ctypes.c_void_p()
         self.loop.add_reader(self._descriptor, self._drain)
@@ -188,7 +190,8 @@ class Queue:
                 with contextlib.suppress(RuntimeError):  # The loop is closed.
                     resource._on_stop()
         finally:
-            native.free(native.stop(self.node))
+            if (failed := native.stop(self.node)) and (error := native.take_error(failed)).code != "closed":
+                self.failure = error
         if self.loop.is_closed():  # Nobody is left to be told.
             self.stopped = asyncio.Event()
             self.stopped.set()

@@ -46,10 +46,13 @@ class Runner:
                 caller.put(None)
 
     async def _attend(self, node: Node, started: "SimpleQueue[Exception | None]") -> None:
-        async with node:
+        await node.start()
+        try:
             self._loop = asyncio.get_running_loop()
             started.put(None)
             await node.wait_closed()
+        finally:
+            await node._leave()
         if others := asyncio.all_tasks() - {asyncio.current_task()}:  # They have their results or errors by now.
             await asyncio.wait(others)
 

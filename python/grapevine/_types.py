@@ -62,7 +62,7 @@ class Event(NamedTuple):
 class Gap(NamedTuple):
     """Events of one publisher's log that will not come, from `start` up to but without `end`.
 
-    reason: "expired", "missing", "superseded" or "denied". The range may include topics outside the pattern.
+    reason: "expired", "missing" or "denied". The range may include topics outside the pattern.
     """
 
     publisher: str

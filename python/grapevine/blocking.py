@@ -21,7 +21,7 @@ import grapevine
 from . import _native as native
 from ._events import Notification, Start
 from ._native import Buffer
-from ._node import Setting
+from ._node import Setting, is_failure
 from ._threads import OnThreads, Runner
 
 __all__ = ["Node", "Resource", "Subscription"]
@@ -81,6 +81,12 @@ class Subscription(Resource):
         while self._fill(timeout) and (told := self._resource._take()) is not None:
             yield told
 
+    def batches(self, timeout: float | None = None) -> Iterator[list[grapevine.Event]]:
+        """All events that have arrived, as one list. Raises DeadlineError if nothing comes for `timeout` seconds."""
+        while self._fill(timeout):
+            if events := self._resource._take_events():
+                yield events
+
     def __iter__(self) -> "Subscription":
         return self
 
@@ -110,9 +116,13 @@ class Node:
         )
         self._runner = Runner(self._node)
 
-    def close(self) -> None:
-        """Leaves the mesh. A second call does nothing."""
-        self._runner.close(self._node.close)
+    def close(self) -> bool:
+        """Hands over its events, and leaves the mesh. A second call does nothing."""
+        self._leave()
+        return self._node._is_handed_over()
+
+    def _leave(self) -> None:
+        self._runner.close(self._node._leave)
 
     def wait_closed(self) -> None:
         """Waits until another thread, or a signal handler, has closed the node."""
@@ -121,8 +131,8 @@ class Node:
     def __enter__(self) -> "Node":
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _kind: object, raised: BaseException | None, _trace: object) -> None:
+        self._leave() if is_failure(raised) else self.close()
 
     @property
     def name(self) -> str:
@@ -205,6 +215,20 @@ class Node:
         """Appends an event to this node's log, and waits until it is stored, for at most `timeout` seconds."""
         return self._runner.wait(
             lambda: self._node.publish(topic, data, headers=headers, copies=copies, timeout=timeout)
+        )
+
+    def publish_many(
+        self,
+        topic: str,
+        payloads: Iterable[Buffer],
+        *,
+        headers: Mapping[str, str] | None = None,
+        copies: int = 0,
+        timeout: float | None = None,
+    ) -> grapevine.Position:
+        """Appends one event for each payload, and waits until all are stored."""
+        return self._runner.wait(
+            lambda: self._node.publish_many(topic, payloads, headers=headers, copies=copies, timeout=timeout)
         )
 
     def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:

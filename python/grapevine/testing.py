@@ -33,9 +33,9 @@ async def mesh(nodes: int | list[str], **settings: Any) -> AsyncIterator[list[gr
     async with contextlib.AsyncExitStack() as stack:
         started: list[grapevine.Node] = []
         for each in _settings(nodes, settings):
-            started.append(
-                await stack.enter_async_context(grapevine.Node(seeds=[n.ticket for n in started[:1]], **each))
-            )
+            started.append(grapevine.Node(seeds=[n.ticket for n in started[:1]], **each))
+            await started[-1].start()
+            stack.push_async_callback(started[-1]._leave)  # A test may end with events that nobody has read.
         for node in started:
             await node.wait_for(settings.get("mesh", "test"), count=len(started), timeout=_JOIN_TIMEOUT)
         yield started
@@ -47,7 +47,8 @@ def blocking_mesh(nodes: int | list[str], **settings: Any) -> Iterator[list[grap
     with contextlib.ExitStack() as stack:
         started: list[grapevine.blocking.Node] = []
         for each in _settings(nodes, settings):
-            started.append(stack.enter_context(grapevine.blocking.Node(seeds=[n.ticket for n in started[:1]], **each)))
+            started.append(grapevine.blocking.Node(seeds=[n.ticket for n in started[:1]], **each))
+            stack.callback(started[-1]._leave)
         for node in started:
             node.wait_for(settings.get("mesh", "test"), count=len(started), timeout=_JOIN_TIMEOUT)
         yield started

@@ -53,12 +53,63 @@ async def test_a_cursor_is_exact_after_any_event():
 
 async def test_a_gap_is_told_or_logged(caplog):
     async with mesh(1, retention_size="64KiB") as (node,):
+        with node.subscribe("t/**", start="start") as early:
+            await until_caught_up(early)
         for _ in range(200):
             await node.publish("t/a", bytes(1000))
-        gap, first, *_ = await until_caught_up(node.subscribe("t/**", start="start"))
+        gap, first, *_ = await until_caught_up(node.subscribe("t/**", cursor=early.cursor))
         assert (gap.reason, gap.start.offset, gap.end) == ("expired", 0, first.position)
         assert await anext(node.subscribe("t/**", start="start")) == first
-    assert "will not come: expired" in caplog.text
+        assert "will not come" not in caplog.text
+        assert await anext(node.subscribe("t/**", cursor=early.cursor)) == first
+        assert (await anext(node.subscribe("t/**", cursor=early.cursor).batches()))[0] == first
+    assert caplog.text.count("will not come: expired") == 2
+
+
+async def test_many_at_once_are_the_same_events_as_one_by_one():
+    payloads = [b"%d" % n * (n % 4) for n in range(30_000)]
+    async with mesh(2) as (writer, reader):
+        await writer.publish_many("t/a", payloads[:20_000])
+        await writer.publish("t/b", payloads[20_000], headers={"k": "v"})
+        last = await writer.publish_many("t/a", map(memoryview, payloads[20_001:]))
+        events, got = reader.subscribe("t/**", start="start"), []
+        got += [await anext(events) for _ in range(7)]
+        async for batch in reader.subscribe("t/**", cursor=events.cursor).batches():
+            if len(got := got + batch) == len(payloads):
+                break
+        assert [(event.position.offset, event.data) for event in got] == list(enumerate(payloads))
+        assert [(event.topic, event.headers) for event in got[19_999:20_001]] == [("t/a", {}), ("t/b", {"k": "v"})]
+        assert got[-1].position == last
+        for wrong, error in ([], grapevine.InvalidError), (["text"], TypeError), ([bytes(9 << 20)] * 2, grapevine.InvalidError):
+            with pytest.raises(error):
+                await writer.publish_many("t/a", wrong)
+
+
+async def test_many_with_an_id_may_be_published_again():
+    async with mesh(1) as (node,):
+        for payloads in [b"a", b"b"], [b"a", b"b", b"c"], [b"a"]:
+            last = await node.publish_many("t/a", payloads, headers={"event-id": "job"})
+            assert last.offset == len(payloads) - 1
+        events = await until_caught_up(node.subscribe("t/a", start="start"))
+        assert [(event.data, event.headers["event-id"]) for event in events] == [(b"a", "job/1"), (b"b", "job/2"), (b"c", "job/3")]
+
+
+async def test_a_node_that_leaves_hands_over_or_says_that_it_could_not(tmp_path):
+    settings = {"mesh": "m", "bind": "127.0.0.1:0"}
+    async with grapevine.Node(type="keeper", keep=["t/**"], data_dir=tmp_path / "keeper", **settings) as keeper:
+        settings |= {"type": "job", "seeds": [keeper.ticket]}
+        async with grapevine.Node(**settings) as job:
+            await job.publish_many("t/a", [bytes(1000)] * 5000)
+        assert len(await until_caught_up(keeper.subscribe("t/a", start="start"))) == 5000
+        jobs = grapevine.Node(**settings), grapevine.Node(data_dir=tmp_path / "job", **settings)
+        for job in jobs:
+            await job.start()
+            await job.publish("t/a", b"kept", copies=1)
+    for job in jobs:
+        await job.publish("t/a", b"too late")
+    with pytest.raises(grapevine.Error, match="no keeper has confirmed 1 events .* they go with it"):
+        await jobs[0].__aexit__(SystemExit, SystemExit(0), None)
+    assert await jobs[1].close() is False
 
 
 async def test_a_publisher_that_never_waits_is_held_back_and_keeps_its_order(tmp_path):

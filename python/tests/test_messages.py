@@ -117,7 +117,8 @@ async def test_closing_ends_every_wait_and_lets_a_handler_finish():
         watching = asyncio.create_task(anext(server.watch_health(), "over"))
         copied = await server.publish_async("other/a", b"", copies=1)
         await began.wait()
-        await asyncio.gather(server.close(), server.close(), server.wait_closed())
+        ends = await asyncio.gather(server.close(), server.close(), server.wait_closed(), return_exceptions=True)
+        assert sum(isinstance(end, grapevine.Error) for end in ends) == 1, "the lost event is told once"
         assert await asyncio.gather(reply, reading, watching) == [b"done", "over", "over"]
         for late in (copied, server.request(client.name, b""), server.publish("t/a", b"")):
             with pytest.raises(grapevine.ClosedError):

@@ -1,5 +1,7 @@
 // The functions of grapevine.h. Each checks its arguments, and hands a command to the node's thread.
 
+#include <numeric>
+
 #include <grapevine.h>
 #include <poll.h>
 
@@ -10,6 +12,8 @@
 namespace grapevine::capi {
 
 namespace {
+
+constexpr std::size_t kPublishedAtOnceMax = 65536;
 
 // Not noexcept, because pthread_cancel() unwinds through here.
 template <typename Work>
@@ -58,6 +62,15 @@ grapevine_error* sending(grapevine_node node, std::uint64_t tag, Worker::Sending
         };
         find_node(node)->begin(tag, {Lane::messages, size}, std::move(begin));
     });
+}
+
+void publish(grapevine_node node, std::uint64_t tag, Publication events) {
+    const Charge charge{Lane::events, events.data.size() + events.sizes.size() * sizeof(std::uint32_t)};
+    find_node(node)->begin(tag, charge,
+                           [events = std::move(events)](Worker& worker, const OperationPtr& operation) mutable {
+                               events.operation = operation;
+                               worker.publish(std::move(events));
+                           });
 }
 
 Answer answer_of(std::uint32_t code, std::string_view data) {
@@ -239,21 +252,29 @@ grapevine_error* grapevine_set_forwarding(grapevine_node node, const char* const
 grapevine_error* grapevine_publish(grapevine_node node, uint64_t tag, const char* topic, const void* data, size_t size,
                                    const grapevine_publish_options* options) {
     return guarded([&] {
-        Publication event{nullptr, text_of("topic", topic), std::string(data_of("data", data, size)),
-                          options_of(options)};
-        auto begin = [event = std::move(event)](Worker& worker, const OperationPtr& operation) mutable {
-            event.operation = operation;
-            worker.publish(std::move(event));
-        };
-        find_node(node)->begin(tag, {Lane::events, size}, std::move(begin));
+        publish(node, tag,
+                {nullptr, text_of("topic", topic), std::string(data_of("data", data, size)), options_of(options)});
+    });
+}
+
+grapevine_error* grapevine_publish_many(grapevine_node node, uint64_t tag, const char* topic, const void* data,
+                                        const uint32_t* sizes, size_t count, const grapevine_publish_options* options) {
+    return guarded([&] {
+        if (count == 0 || count > kPublishedAtOnceMax)
+            refuse("count", "must be 1 to 65,536, not " + std::to_string(count));
+        require("sizes", sizes);
+        const std::string_view all = data_of("data", data, std::accumulate(sizes, sizes + count, std::size_t{0}));
+        publish(node, tag,
+                {nullptr, text_of("topic", topic), std::string(all), options_of(options), {sizes, sizes + count}});
     });
 }
 
 grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription) {
     return returning("subscription", subscription, [&] {
-        return find_node(node)->call([topics = text_of("pattern", pattern), start = options_of(options)](
-                                         Worker& worker) { return worker.subscribe(topics, start); });
+        return find_node(node)->call([topics = text_of("pattern", pattern), how = options_of(options)](Worker& worker) {
+            return worker.subscribe(topics, how);
+        });
     });
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "capi/item.hpp"
+#include "capi/event_reader.hpp"
 
 namespace grapevine::capi {
 
@@ -20,6 +20,6 @@ void require(std::string_view argument, const void* pointer);
 [[nodiscard]] DeliveryOptions options_of(const grapevine_send_options* given);
 [[nodiscard]] ServiceOptions options_of(const grapevine_serve_options* given);
 [[nodiscard]] PublishOptions options_of(const grapevine_publish_options* given);
-[[nodiscard]] SubscribeOptions options_of(const grapevine_subscribe_options* given);
+[[nodiscard]] ReadOptions options_of(const grapevine_subscribe_options* given);
 
 }  // namespace grapevine::capi

@@ -129,7 +129,7 @@ private:
 
     void call_opening() {
         grapevine_serve_options serve{0, byte() % 4U, byte() % 4U, byte()};
-        grapevine_subscribe_options subscribe{0, byte() % 4 - 1, byte() < 240 ? nullptr : text()};
+        grapevine_subscribe_options subscribe{0, byte() % 4 - 1, byte() < 240 ? nullptr : text(), byte() % 3U};
         grapevine_handle opened = 0;
         const std::uint8_t choice = byte() % 4;
         const char* name = text();
@@ -148,12 +148,17 @@ private:
         const std::uint64_t tag = ++world.last_tag;
         grapevine_error* error = nullptr;
         const char* name = text();
-        switch (byte() % 6) {
+        const std::vector<std::uint32_t> sizes(byte() % 5U, static_cast<std::uint32_t>(data.size() / 4));
+        switch (byte() % 7) {
             case 0: error = grapevine_send(node_, tag, name, data.data(), data.size(), maybe(send)); break;
             case 1: error = grapevine_request(node_, tag, name, data.data(), data.size(), maybe(send)); break;
             case 2: error = grapevine_connect(node_, tag, name, maybe(send)); break;
             case 3: error = grapevine_publish(node_, tag, name, data.data(), data.size(), maybe(publish)); break;
             case 4: error = grapevine_read(node_, tag, handle(slot_->streams)); break;
+            case 6:
+                error =
+                    grapevine_publish_many(node_, tag, name, data.data(), sizes.data(), sizes.size(), maybe(publish));
+                break;
             default: error = grapevine_write(node_, tag, handle(slot_->streams), data.data(), data.size()); break;
         }
         if (!succeeds(error)) return;

@@ -3,8 +3,8 @@
 // One subscription, turned from a callback into reads. A read takes many items at once, and the application may stop
 // after any of them, so this also makes the cursor for a part of the last read.
 
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,14 +13,22 @@
 
 namespace grapevine::capi {
 
-// The cursor `before`, moved on in each log of `ends` to there, as far as the later cursor `after` has it done.
-[[nodiscard]] wire::Cursor advance(wire::Cursor before, const wire::Cursor& after,
-                                   const std::map<wire::LogId, wire::Position>& ends);
+// Where the events of a log begin that the application has not taken. Without a position, it is a gap.
+struct Untaken {
+    wire::LogId log;
+    std::optional<wire::Position> first;
+};
+// The cursor `after` without these, and without what it has read behind them since the earlier cursor `before`.
+[[nodiscard]] wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::vector<Untaken>& untaken);
+
+struct ReadOptions : SubscribeOptions {
+    bool is_packed = false;
+};
 
 class EventReader {
 public:
     // Throws what Node::subscribe() refuses.
-    EventReader(Node& node, Reporter& reporter, std::string pattern, const SubscribeOptions& options);
+    EventReader(Node& node, Reporter& reporter, std::string pattern, const ReadOptions& options);
 
     void read(OperationPtr operation);
     void on_node_gone() { read_.reset(); }
@@ -28,17 +36,22 @@ public:
     [[nodiscard]] std::vector<Item> waiting_for() const;
 
 private:
-    // Successive items of the last read. They are events of one log, or no events if `publisher` is empty.
+    // Successive items of the last read. They are ascending events of one log, a gap, or neither if `publisher` is
+    // empty.
     struct Run {
         std::string publisher, tenant;
         std::vector<Position> positions;
+        bool is_gap = false;
     };
 
     void complete_read();
     static void note(std::vector<Run>& runs, const Item& item);
+    // False: it needs an item of its own.
+    [[nodiscard]] static bool pack_into(Item& item, const Event& event);
 
     Reporter& reporter_;
     std::string pattern_;
+    bool is_packed_;
     std::unique_ptr<Subscription> subscription_;
     OperationPtr read_;
     std::string cursor_before_, cursor_after_;  // The last read.

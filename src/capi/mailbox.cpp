@@ -154,7 +154,7 @@ std::vector<Item> Mailbox::receive() {
     const Clock::time_point now = Clock::now();
     const std::lock_guard lock(mutex_);
     std::vector<Item> taken;
-    if (has_ended()) taken.push_back({.kind = GRAPEVINE_STOPPED});
+    if (has_ended()) taken.push_back({.kind = GRAPEVINE_STOPPED, .code = end_.code, .data = end_.message});
     expire_messages(now);
     taken.reserve(std::min(items_.size(), kBatchItemsMax) + std::min(messages_.size(), kBatchItemsMax));
     for (std::size_t bytes = 0; !items_.empty() && taken.size() < kBatchItemsMax && bytes < kBatchBytesMax;) {
@@ -175,8 +175,14 @@ std::vector<Item> Mailbox::receive() {
     return taken;
 }
 
-void Mailbox::note_stopped() {
+Failure Mailbox::end() {
     const std::lock_guard lock(mutex_);
+    return end_;
+}
+
+void Mailbox::note_stopped(Failure end) {
+    const std::lock_guard lock(mutex_);
+    end_ = std::move(end);
     is_stopped_ = true;
     messages_.clear();
     update_descriptor();

@@ -57,7 +57,10 @@ public:
     [[nodiscard]] Handle open(HandleKind kind);
     [[nodiscard]] bool has_room(Lane lane);
     void put(std::vector<Item>& items);
-    void note_stopped();
+    // `end` has GRAPEVINE_OK if all events were handed over.
+    void note_stopped(Failure end = {GRAPEVINE_OK, ""});
+    // For any thread again.
+    [[nodiscard]] Failure end();
 
 private:
     struct OpenHandle {
@@ -83,6 +86,7 @@ private:
     io::Fd ready_;
     std::mutex mutex_;
     bool is_ready_ = false, is_stopped_ = false, is_closed_ = false;
+    Failure end_{GRAPEVINE_OK, ""};
     std::vector<Command> commands_;
     std::deque<Item> items_;
     std::array<Load, static_cast<std::size_t>(Lane::count_)> loads_{};

@@ -43,15 +43,24 @@ TEST(Mailbox, AMessageIsNotReceivedAfterItsDeadline) {
 
 TEST(PartialCursor, KeepsOldHolesAndTakesNoMoreThanWasProcessed) {
     const wire::LogId known{{}, "known"}, fresh{{}, "fresh"}, unread{{}, "unread"};
-    const wire::Cursor before{"**", {}, {{known, {{{{}, {1, 5}}, {{2, 9}, {2, 10}}}}}}};
+    const auto done = [](std::initializer_list<wire::Run> runs) {
+        wire::LogCursor log;
+        for (const wire::Run& run : runs)
+            log.done.add(run);
+        return log;
+    };
+    const wire::Run one{{1, 0}, {1, 5}}, two{{2, 9}, {2, 10}, 1};
+    const wire::Cursor before{"**", {}, {{known, done({one, two})}}};
     const wire::Cursor after{
         "**",
         {},
-        {{known, {{{{}, {2, 20}}, {{3, 20}, {3, 30}}}}}, {fresh, {{{{}, {1, 8}}}}}, {unread, {{{{}, {1, 8}}}}}}};
-    const wire::Cursor part = advance(before, after, {{known, {3, 25}}, {fresh, {1, 3}}});
-    EXPECT_EQ(part.logs.at(known).done, (std::vector<wire::Span>{{{}, {1, 5}}, {{2, 9}, {2, 20}}, {{3, 20}, {3, 25}}}));
-    EXPECT_EQ(part.logs.at(fresh).done, (std::vector<wire::Span>{{{}, {1, 3}}}));
-    EXPECT_FALSE(part.logs.contains(unread));
+        {{known, done({{{1, 0}, {1, 9}}, two, {{3, 10}, {3, 30}, 2}})}, {fresh, done({one})}, {unread, done({one})}},
+        false};
+    const wire::Cursor part =
+        rewind(after, before, {{known, {{1, 7}}}, {known, {{3, 25}}}, {fresh, {{1, 3}}}, {unread, {{1, 0}}}});
+    EXPECT_EQ(part.logs.at(known), done({{{1, 0}, {1, 7}}, two, {{3, 10}, {3, 25}, 2}}));
+    EXPECT_EQ(part.logs.at(fresh), done({{{1, 0}, {1, 3}}}));
+    EXPECT_TRUE(part.logs.at(unread).done.empty() && part.is_new);
 }
 
 }  // namespace

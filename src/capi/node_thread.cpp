@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <map>
 #include <mutex>
@@ -75,8 +76,11 @@ private:
         lock.unlock();
         for (const auto& [handle, node] : open)
             node->begin_to_stop();
-        for (const auto& [handle, node] : open)
+        for (const auto& [handle, node] : open) {
             node->stop();
+            if (const Failure end = node->mailbox().end(); end.code != GRAPEVINE_OK)
+                std::fprintf(stderr, "grapevine: %s\n", end.message.c_str());  // Nobody else is left to be told.
+        }
         while (const unsigned others = get().stopping)
             get().stopping.wait(others);
     }
@@ -158,6 +162,7 @@ void stop_node(grapevine_node node) {
     taken.mapped()->stop();
     --table.stopping;
     table.stopping.notify_all();
+    if (Failure end = taken.mapped()->mailbox().end(); end.code != GRAPEVINE_OK) throw std::move(end);
 }
 
 }  // namespace grapevine::capi

@@ -59,7 +59,8 @@ private:
     std::thread thread_;
 };
 
-// The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED.
+// The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED; stop_node() also throws
+// the failure of the hand-over, after it has done its work.
 [[nodiscard]] grapevine_node start_node(const NodeSettings& settings);
 // Owned by the table of nodes and by each call under way, which another thread's stop_node() may overtake.
 [[nodiscard]] std::shared_ptr<NodeThread> find_node(grapevine_node node);

@@ -1,5 +1,7 @@
 #include "capi/worker.hpp"
 
+#include <algorithm>
+
 #include "base/overloaded.hpp"
 #include "io/loop/runtime.hpp"
 
@@ -26,10 +28,7 @@ Item item_of(const telemetry::LogRecord& record) {
 
 }  // namespace
 
-Worker::Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings)
-    : loop_(loop),
-      reporter_(loop, mailbox),
-      has_seeds_(!settings.options.seeds.empty() || !settings.options.token.empty()) {
+Worker::Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings) : loop_(loop), reporter_(loop, mailbox) {
     io::Log& log = loop.runtime().log();
     settings.configure(log);
     if (settings.logs_to_queue)
@@ -50,27 +49,21 @@ Node& Worker::node() {
 void Worker::leave() {
     if (std::exchange(is_leaving_, true)) return;
     loop_.after(kLingerMax, [this] { say_goodbye(); });
-    // Subscribers pull, and need a moment to learn of a new publisher. A program that publishes and ends gives them
-    // that.
-    const Clock::duration left = last_uncopied_ + kLingerMax - Clock::now();
-    if (left > left.zero() && (has_seeds_ || node_->directory().size() > 1))
-        loop_.after(left, [this] { linger_.reset(); });
-    else
-        linger_.reset();
+    linger_.reset();
 }
 
 void Worker::say_goodbye() {
-    if (!std::exchange(has_said_goodbye_, true)) node_->shutdown([this] { abandon(); });
+    if (!std::exchange(has_said_goodbye_, true)) node_->shutdown([this](const Status& result) { abandon(result); });
 }
 
-void Worker::abandon() {
+void Worker::abandon(const Status& handed_over) {
     is_leaving_ = has_said_goodbye_ = true;
     node_.reset();
     unpublished_.clear();
     for (const auto& [handle, reader] : readers_)
         reader->on_node_gone();
     reporter_.flush();
-    reporter_.mailbox().note_stopped();
+    reporter_.mailbox().note_stopped(handed_over ? Failure{GRAPEVINE_OK, ""} : failure_of(handed_over.error()));
     if (is_quitting_) loop_.stop();
 }
 
@@ -99,28 +92,45 @@ void Worker::read(const OperationPtr& operation, Handle source) {
     if (node_) reader(source).read(operation);
 }
 
-// The position is known only after the callback has been given away, and before it is called.
-bool Worker::try_publish(const Publication& publication) {
-    const auto position = std::make_shared<Position>();  // Owned by this call and by the callback.
-    const auto stored = [this, position, operation = publication.operation,
-                         keep = lingering_.lock()](const Status& status) {
-        if (status) return operation->finish({.position = *position});
-        operation->fail(has_said_goodbye_ ? Failure{GRAPEVINE_CLOSED, status.error().message}
-                                          : failure_of(status.error()));
+std::function<void(const Status&)> Worker::on_stored(const Publication& events) {
+    return [this, progress = events.progress, operation = events.operation](const Status& status) {
+        if (!status)
+            operation->fail(has_said_goodbye_ ? Failure{GRAPEVINE_CLOSED, status.error().message}
+                                              : failure_of(status.error()));
+        else if (--progress->awaited == 0)
+            operation->finish({.position = progress->last});
     };
-    const auto accepted =
-        node().publish(publication.topic, base::as_bytes(publication.data), publication.options, stored);
-    if (accepted)
-        *position = *accepted;
-    else if (accepted.error().code == Error::Code::busy)
-        return false;
-    else
-        publication.operation->fail(failure_of(accepted.error()));
+}
+
+// The last event is stored after all before it. That does not hold if it is a duplicate, so each id has a callback.
+bool Worker::try_publish(Publication& events) {
+    const std::size_t count = std::max<std::size_t>(events.sizes.size(), 1);
+    Headers& headers = events.options.headers;
+    const auto id = events.sizes.empty()
+                        ? headers.end()
+                        : std::ranges::find(headers, wire::kEventIdHeader, &Headers::value_type::first);
+    while (events.accepted < count) {
+        const bool is_last = events.accepted + 1 == count, is_awaited = is_last || id != headers.end();
+        const std::size_t size = is_last ? events.data.size() - events.accepted_bytes : events.sizes[events.accepted];
+        if (id != headers.end()) id->second += '/' + std::to_string(events.accepted + 1);
+        const auto position =
+            node().publish(events.topic, base::as_bytes(events.data).subspan(events.accepted_bytes, size),
+                           events.options, is_awaited ? on_stored(events) : nullptr);
+        if (id != headers.end()) id->second.resize(id->second.rfind('/'));
+        if (!position && position.error().code == Error::Code::busy) return false;
+        if (!position) {
+            events.operation->fail(failure_of(position.error()));
+            break;
+        }
+        events.progress->awaited += is_awaited && !is_last ? 1U : 0U;
+        events.progress->last = *position;
+        ++events.accepted;
+        events.accepted_bytes += size;
+    }
     return true;
 }
 
 void Worker::publish(Publication publication) {
-    if (publication.options.copies == 0) last_uncopied_ = Clock::now();
     const std::string_view tenant = std::string_view(publication.topic).substr(0, publication.topic.find('/'));
     if (!unpublished_.contains(tenant) && try_publish(publication)) return;
     auto& waiting = unpublished_[std::string(tenant)];
@@ -135,7 +145,7 @@ void Worker::publish_waiting() {
     std::erase_if(unpublished_, [](const auto& entry) { return entry.second.empty(); });
 }
 
-Handle Worker::subscribe(const std::string& pattern, const SubscribeOptions& options) {
+Handle Worker::subscribe(const std::string& pattern, const ReadOptions& options) {
     auto reader = std::make_unique<EventReader>(node(), reporter_, pattern, options);
     return readers_.emplace(reporter_.mailbox().open(kSubscription), std::move(reader)).first->first;
 }

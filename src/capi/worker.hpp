@@ -18,11 +18,19 @@
 
 namespace grapevine::capi {
 
+// One event, or many of one topic.
 struct Publication {
     OperationPtr operation;
     std::string topic, data;
     PublishOptions options;
+    std::vector<std::uint32_t> sizes{};  // Of many.
+    std::size_t accepted = 0, accepted_bytes = 0;
     std::shared_ptr<void> keep{};  // Owned as Worker::linger_ says.
+    struct Progress {
+        std::size_t awaited = 1;  // Callbacks. The last event's counts from the beginning.
+        Position last{};
+    };
+    std::shared_ptr<Progress> progress = std::make_shared<Progress>();  // Owned here and by the callbacks.
 };
 
 class Worker {
@@ -38,7 +46,7 @@ public:
     // Leaves, and then stops the loop.
     void quit();
     // Destroys the node, after its goodbye or in place of it.
-    void abandon();
+    void abandon(const Status& handed_over = {});
     void close(Handle handle);
 
     // worker_directory.cpp
@@ -57,7 +65,7 @@ public:
     [[nodiscard]] StreamBuffer& stream(Handle handle) { return *streams_.at(handle); }
     void read(const OperationPtr& operation, Handle source);
     void publish(Publication publication);
-    [[nodiscard]] Handle subscribe(const std::string& pattern, const SubscribeOptions& options);
+    [[nodiscard]] Handle subscribe(const std::string& pattern, const ReadOptions& options);
     [[nodiscard]] EventReader& reader(Handle handle) { return *readers_.at(handle); }
 
 private:
@@ -67,7 +75,9 @@ private:
     };
 
     void say_goodbye();
-    [[nodiscard]] bool try_publish(const Publication& publication);
+    // False: the log is busy, and the rest of the events has to wait.
+    [[nodiscard]] bool try_publish(Publication& events);
+    [[nodiscard]] std::function<void(const Status&)> on_stored(const Publication& events);
     void publish_waiting();
     [[nodiscard]] Handle open(std::function<void()> close);
     [[nodiscard]] Handle open(StreamBuffer::Ptr stream);
@@ -81,8 +91,6 @@ private:
     // Owned here until the node begins to leave, and by all that it then waits for. The last owner lets it go on.
     std::shared_ptr<void> linger_;
     std::weak_ptr<void> lingering_;
-    bool has_seeds_;
-    Clock::time_point last_uncopied_{};  // When an event was last published that does not wait for keepers.
     std::map<Handle, StreamBuffer::Ptr> streams_;
     std::map<Handle, std::unique_ptr<EventReader>> readers_;
     std::map<Handle, std::function<void()>> closers_;  // Of all other handles.

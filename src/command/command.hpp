@@ -58,6 +58,7 @@ Command request_command();  // In send.cpp.
 Command pub_command();
 Command sub_command();
 Command topics_command();
+Command purge_command();
 Command expose_command();
 Command forward_command();
 Command services_command();

@@ -4,6 +4,7 @@
 
 #include "base/encoding.hpp"
 #include "base/overloaded.hpp"
+#include "services/topics/hand_over.hpp"
 #include "telemetry/catalogue.hpp"
 #include "wire/gossip.hpp"
 #include "wire/mesh.hpp"
@@ -239,7 +240,7 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
         stopping_.set("node_id", stack().id().hex()).set("reason", "asked");
     }
     if (tap_) tap_->on_leaving();
-    shutdown_task_ = runtime_.at(now() + kLeaveLimit, base::Duration(0), [this] {
+    shutdown_task_ = runtime_.at(now() + services::topics::kHandOverMax + kLeaveLimit, base::Duration(0), [this] {
         shutdown_task_.reset();
         stopping_.fail("the goodbye took too long and was cut off");
         finish_leaving();

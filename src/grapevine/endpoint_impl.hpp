@@ -40,7 +40,8 @@ public:
 
 class Endpoint::Impl final : public io::HostListener {
 public:
-    // Of the leave, and of sending the last telemetry after it: together within the 2 s that shutdown() promises.
+    // Of the leave without a hand-over, and of sending the last telemetry after it: together within the 2 s that
+    // shutdown() promises.
     static constexpr base::Duration kLeaveLimit = base::Duration(std::chrono::milliseconds(1450));
     static constexpr base::Duration kExportLimit = base::Duration(std::chrono::milliseconds(500));
 

@@ -48,6 +48,25 @@ TEST_F(NodeTopics, ACursorGoesOnInAnotherSubscription) {
     EXPECT_EQ(reader->subscribe("other/**", {.cursor = cursor}, {}).error().code, Error::Code::invalid);
 }
 
+TEST_F(NodeTopics, ANodeThatLeavesHandsOverToItsSubscriber) {
+    auto job = *Node::start(loop_, options("job", {writer_->ticket()}));
+    const auto subscription = *writer_->subscribe("acme/**", {}, {});
+    for (int i = 0; i < 30; ++i)
+        ASSERT_TRUE(job->publish("acme/x", std::vector<std::uint8_t>(10'000)));
+    Status handed_over = tl::unexpected(Error{});
+    job->shutdown([&](const Status& result) {
+        handed_over = result;
+        loop_.stop();
+    });
+    loop_.run();
+    job.reset();
+    EXPECT_TRUE(handed_over) << handed_over.error().message;
+    int events = 0;
+    while (const auto told = subscription->next())
+        events += std::holds_alternative<Event>(*told) ? 1 : 0;
+    EXPECT_EQ(events, 30);
+}
+
 TEST_F(NodeTopics, ABusyLogSaysWhenToGoOn) {
     const std::vector<std::uint8_t> payload(1U << 20U);
     Result<Position> last = writer_->publish("acme/x", payload);

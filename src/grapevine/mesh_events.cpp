@@ -19,15 +19,13 @@ Position to_position(const wire::Position& position) {
     return {position.epoch, position.offset};
 }
 
-base::Result<wire::Cursor> cursor_for(std::string_view pattern, const SubscribeOptions& options,
-                                      std::uint64_t unix_ms) {
-    using Kind = wire::ReadStart::Kind;
+base::Result<wire::Cursor> cursor_for(std::string_view pattern, const SubscribeOptions& options) {
     if (!options.cursor.empty()) return wire::parse_cursor(options.cursor, pattern);
     wire::Cursor cursor{std::string(pattern), {}, {}};
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(options.time.time_since_epoch()).count();
-    if (options.from == SubscribeOptions::From::now) cursor.start = {Kind::stored, unix_ms};
+    if (options.from == SubscribeOptions::From::now) cursor.start = wire::ReadStart::ago(0);
     if (options.from == SubscribeOptions::From::time && ms > 0)
-        cursor.start = {Kind::published, static_cast<std::uint64_t>(ms)};
+        cursor.start = wire::ReadStart::at_time(static_cast<std::uint64_t>(ms));
     return cursor;
 }
 
@@ -111,7 +109,7 @@ std::uint64_t Subscription::lag() const {
 Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                       std::function<void(Subscription&)> readable) {
     io::EventDesk& desk = mesh_of(impl()).events();
-    auto cursor = cursor_for(pattern, options, desk.unix_ms());
+    auto cursor = cursor_for(pattern, options);
     if (!cursor) return tl::unexpected(lift(cursor.error()));
     std::unique_ptr<Subscription> subscription(new Subscription);
     const auto tell = [&runtime = impl().runtime(), &self = *subscription, readable = std::move(readable)] {
@@ -138,6 +136,13 @@ Result<Position> Node::publish(std::string_view topic, std::span<const std::uint
     if (position) return to_position(*position);
     if (position.error().code == base::ErrorCode::busy) part.await_publish_room();
     return tl::unexpected(lift(position.error()));
+}
+
+void Node::shutdown(std::function<void(const Status&)> done) {
+    Endpoint::shutdown([this, done = std::move(done)] {
+        const base::Status result = mesh_of(impl()).events().engine().hand_over().result();
+        if (done) done(result ? Status() : tl::unexpected(lift(result.error())));
+    });
 }
 
 void MeshPart::await_publish_room() {

@@ -38,6 +38,7 @@
 #include "io/loop/orphans.hpp"
 #include "io/loop/runtime.hpp"
 #include "paths/likelihood.hpp"
+#include "services/topics/hand_over.hpp"
 #include "wire/addr.hpp"
 #include "wire/join_token.hpp"
 
@@ -46,8 +47,9 @@ namespace {
 
 using cli::Exit;
 
-constexpr int kDataDirsMax = 64;                        // Default data directories tried for one mesh and type.
-constexpr std::chrono::milliseconds kLeaveLimit{1900};  // A leave that takes longer is cut off: 2 s are promised.
+constexpr int kDataDirsMax = 64;  // Default data directories tried for one mesh and type.
+// A leave that takes longer is cut off: 2 s are promised after the hand-over.
+constexpr base::Duration kLeaveLimit = services::topics::kHandOverMax + std::chrono::milliseconds(1900);
 constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
 constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // Joining and finding a relay take as long.
 constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // Pauses double until then.

@@ -232,7 +232,7 @@ constexpr std::array<Setting, kSettingCount> kTable{{
      "of each tenant's events on this node; the oldest expire", "1GiB", "MESH_RETENTION_SIZE", "retention_size",
      check_by<parse_log_size>},
     {SettingId::retention_age, "--retention-age", Arity::one, "TIME",
-     "events expire so long after this node has stored them", "7d", "MESH_RETENTION_AGE", "retention_age",
+     "events expire when this node has run for so long with them", "7d", "MESH_RETENTION_AGE", "retention_age",
      check_time<kRetentions>},
     {SettingId::quota, "--quota", Arity::many, "TENANT=SIZE",
      "refuse a tenant's new events beyond this size, in place of --retention-size", "", "MESH_QUOTA", "quota",

@@ -203,6 +203,10 @@ bool Node::is_busy() const {
     return mesh_ && std::ranges::any_of(mesh_->services, &Service::is_busy);
 }
 
+bool Node::is_handing_over() const {
+    return mesh_ && std::ranges::any_of(mesh_->services, &Service::is_handing_over);
+}
+
 // The last digest goes out while the topics are still there.
 void Node::leave(base::TimePoint now) {
     if (left_) return;

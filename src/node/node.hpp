@@ -94,6 +94,7 @@ public:
     // Leaving has two steps: services finish their work, then the node says goodbye. Afterwards it is silent.
     void drain(base::TimePoint now);
     [[nodiscard]] bool is_busy() const;
+    [[nodiscard]] bool is_handing_over() const;
     void leave(base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
 

@@ -40,6 +40,8 @@ public:
     // The node is about to leave: take no new work. It waits up to a second while any service is busy.
     virtual void on_drain() {}
     [[nodiscard]] virtual bool is_busy() const { return false; }
+    // Others still fetch data that would go with the node, so it waits for longer. The service must limit that.
+    [[nodiscard]] virtual bool is_handing_over() const { return false; }
     // The node says goodbye next: end whatever is left.
     virtual void on_leave() {}
     // For `grapevine status` and the metrics.

@@ -86,10 +86,12 @@ void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<He
 }  // namespace
 
 void note_trouble(const services::topics::LogTrouble& trouble, HealthBoard& board, base::TimePoint now) {
+    const bool is_of_files = trouble.kind == services::topics::LogTrouble::Kind::files;
+    const HealthCode code = is_of_files ? HealthCode::event_log : HealthCode::events_at_risk;
     if (trouble.text.empty())
-        board.clear(HealthCode::event_log, trouble.subject);
+        board.clear(code, trouble.subject);
     else
-        board.raise(HealthCode::event_log, trouble.subject, trouble.text, now);
+        board.raise(code, trouble.subject, trouble.text, now);
 }
 
 void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {

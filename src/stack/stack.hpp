@@ -84,7 +84,8 @@ public:
     void flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::optional<Event> poll_event();
 
-    // Graceful leave: says so to the mesh and to every topic, closes everything, then reports Left (within 1.5 s).
+    // Graceful leave: says so to the mesh and to every topic, closes everything, then reports Left. That takes 1.5 s at
+    // most, after its own events are handed over (services/topics/hand_over.hpp).
     void leave(base::TimePoint now);
 
     // What the kernel knows: names, the directory, addresses. Its inputs go through this class.

@@ -181,6 +181,7 @@ public:
     std::vector<base::SocketAddr> local_addrs_;
     std::optional<wire::Load> load_;  // As the edge measured it last.
     std::optional<base::TimePoint> leaving_since_;
+    bool is_handing_over_ = false;
     std::optional<base::TimePoint> emptied_at_;  // While leaving: when no delivery was in hand any more.
     std::optional<base::TimePoint> goodbye_at_;
     bool left_ = false;

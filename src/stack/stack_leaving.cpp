@@ -3,6 +3,7 @@
 // Deliveries come first because a goodbye ends them: who hears of it counts as in doubt what it has sent here.
 
 #include <algorithm>
+#include <utility>
 
 #include "stack/stack_impl.hpp"
 
@@ -18,11 +19,17 @@ void Stack::Impl::leave(base::TimePoint now) {
 
 // The last outcome needs a while to arrive.
 void Stack::Impl::note_in_hand(base::TimePoint now) {
-    if (leaving_since_ && !emptied_at_ && !node_.is_busy()) emptied_at_ = now;
+    if (!leaving_since_ || goodbye_at_) return;
+    const bool was_handing_over = std::exchange(is_handing_over_, node_.is_handing_over());
+    if (is_handing_over_ || was_handing_over) {
+        leaving_since_ = now;  // The limits count from its end.
+        emptied_at_.reset();
+    }
+    if (!is_handing_over_ && !emptied_at_ && !node_.is_busy()) emptied_at_ = now;
 }
 
 std::optional<base::TimePoint> Stack::Impl::goodbye_deadline() const {
-    if (!leaving_since_ || goodbye_at_) return std::nullopt;
+    if (!leaving_since_ || goodbye_at_ || is_handing_over_) return std::nullopt;
     const base::TimePoint latest = *leaving_since_ + kLeaveHandlersMax;
     return emptied_at_ ? std::min(*emptied_at_ + kLeaveMin, latest) : latest;
 }

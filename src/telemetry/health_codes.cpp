@@ -32,6 +32,7 @@ std::string_view name(HealthCode code) {
         case HealthCode::relay_unreachable: return "relay_unreachable";
         case HealthCode::certificate_expiring: return "certificate_expiring";
         case HealthCode::event_log: return "event_log";
+        case HealthCode::events_at_risk: return "events_at_risk";
         case HealthCode::overloaded: return "overloaded";
         case HealthCode::loop_lag: return "loop_lag";
         case HealthCode::not_published: return "not_published";

@@ -30,7 +30,8 @@ enum class HealthCode : std::uint8_t {
     peer_behind,          // Subject: the neighbour's id, '/', and the topic's.
     network_file,         // The node cannot write down its ports and the peers that it knows.
     admission_file,       // The node cannot write down a ticket, a list or an authority that it was told.
-    event_log,            // An event log cannot be written. Subject: the log, or the tenant.
+    event_log,            // An event log cannot be written or read. Subject: the log, or the tenant.
+    events_at_risk,       // Events have too few copies, or were lost. Subject: what, and of which tenant.
     not_admitted,         // To its closed mesh: nobody takes it for a neighbour.
     ticket_expires_soon,  // The node's own.
     ticket_expired,

@@ -5,7 +5,6 @@
 
 #include "base/encoding.hpp"
 #include "base/hashes.hpp"
-#include "wire/admission.hpp"
 #include "wire/digest.hpp"
 
 namespace grapevine::wire {
@@ -14,7 +13,12 @@ namespace {
 
 constexpr std::string_view kBatchDomain = "grapevine event batch 1";
 constexpr std::size_t kWordBytes = 8;
-constexpr std::size_t kSectionOverheadMax = 1 + kTopicPartsMax * kWordBytes + 32 + kWordBytes + 3 * kVarint32Max;
+constexpr std::size_t kHashBytes = std::tuple_size_v<base::Hash256>;
+constexpr std::size_t kCommitmentMax = (kTopicPartsMax - 1) * kWordBytes + kHashBytes;
+constexpr std::size_t kBodyEndBytes = 2 + kWordBytes;  // The count and the salt.
+constexpr std::size_t kSectionOverheadMax = kCommitmentMax + kBodyEndBytes + 3 * kVarint32Max;
+// A longer body comes with its commitment, so that a holder can omit it without hashing it.
+constexpr std::size_t kShortBodyMax = 1024;
 
 base::SipKey part_key(const Position& first) {
     base::SipKey key{};
@@ -25,10 +29,26 @@ base::SipKey part_key(const Position& first) {
     return key;
 }
 
-base::Bytes signed_part(base::ByteView head) {
+base::Bytes commitment_of(const Position& first, std::string_view topic, base::ByteView body) {
+    Writer out(kCommitmentMax);
+    for (take_part(topic); !topic.empty();)
+        write_fixed(out, base::siphash(part_key(first), base::as_bytes(take_part(topic))));
+    out.raw(base::blake2b(body));
+    return out.take();
+}
+
+// The commitments are to be added to it.
+Writer begin_signed(const LogId& log, base::ByteView head) {
+    Writer out(256);
+    write(out, log);
+    out.bytes(head);
+    return out;
+}
+
+base::Bytes end_signed(Writer& content) {
     Writer out;
     out.raw(base::as_bytes(kBatchDomain));
-    out.raw(base::blake2b(head));
+    out.raw(base::blake2b(content.take()));
     return out.take();
 }
 
@@ -43,39 +63,38 @@ base::SipKey salt_key(const base::SecretKey& key, const Position& first) {
 }
 
 void read_batch_head(Reader& in, Batch& batch) {
-    if (in.u8("version") != kEventBatchVersion) in.fail("version", "is unknown");
-    batch.log = read_log_id(in);
     batch.first = read_position(in);
     batch.count = static_cast<std::uint32_t>(in.count("events", kBatchEventsMax));
-    batch.previous_epoch = read_fixed(in, "previous epoch");
+    batch.previous_epoch = in.boolean("previous epoch") ? read_fixed(in, "previous epoch") : batch.first.epoch;
     batch.unix_ms = in.u64("time");
-    batch.ticket = in.bytes("ticket", kAdmissionTicketMax);
-    batch.sections.resize(in.count("sections", batch.count));
-    for (BatchSection& section : batch.sections) {
-        section.part_hashes = in.raw("parts", kWordBytes * in.count("parts", kTopicPartsMax - 1));
-        section.hash = in.raw("hash", std::tuple_size_v<base::Hash256>);
-    }
-    if (batch.sections.empty()) in.fail("sections", "there must be one");
+    if (batch.count == 0) in.fail("events", "there must be one");
     if (batch.first.offset > std::numeric_limits<std::uint64_t>::max() - batch.count) in.fail("offset", "is too high");
-    if (batch.first.epoch == 0 || batch.previous_epoch > batch.first.epoch) in.fail("epoch", "must increase");
+    if (batch.first.epoch == 0 || batch.first >= kBeyondAll || batch.previous_epoch > batch.first.epoch)
+        in.fail("epoch", "must increase");
 }
 
-base::Status read_section_body(const Batch& batch, BatchSection& section) {
-    Reader in("event batch", section.body);
-    in.raw("salt", kWordBytes);
-    section.topic = base::as_text(in.bytes("topic", kTopicBytesMax));
-    section.count = static_cast<std::uint32_t>(in.count("events", batch.count));
-    section.events = in.raw("events", in.remaining());
-    if (!in.ok()) return tl::unexpected(in.error());
-    if (tenant_of(section.topic) != batch.log.tenant) return base::invalid("event batch: a topic of another tenant");
-    return check_topic(section.topic);
+void read_section(Reader& in, const Batch& batch, BatchSection& section) {
+    section.commitment = in.bytes("commitment", kCommitmentMax);
+    section.body = in.bytes("body", kBatchBytesMax);
+    const std::size_t size = section.commitment.size();
+    if (size == 0 ? section.body.empty() : size < kHashBytes || size % kWordBytes != 0)
+        in.fail("commitment", "has no valid size");
+    if (section.body.empty()) return;
+    Reader body("event batch", section.body);
+    section.topic = base::as_text(body.bytes("topic", kTopicBytesMax));
+    section.events = body.raw("events", body.remaining() - std::min(body.remaining(), kBodyEndBytes));
+    const auto end = body.array<kBodyEndBytes>("count");
+    section.count = std::uint32_t{end[0]} << 8U | end[1];
+    if (!body.ok() || section.count > batch.count) in.fail("body", "is malformed");
+    if (tenant_of(section.topic) != batch.log.tenant || !check_topic(section.topic))
+        in.fail("topic", "is none of this tenant");
 }
 
 bool may_match(const Batch& batch, const BatchSection& section, std::string_view pattern) {
     if (!covers(tenant_of(pattern), batch.log.tenant)) return false;
     if (take_part(pattern) == "**") return true;
     const base::SipKey key = part_key(batch.first);
-    Reader hashes("event batch", section.part_hashes);
+    Reader hashes("event batch", section.commitment.first(section.commitment.size() - kHashBytes));
     while (pattern != "**") {
         if (pattern.empty() || hashes.remaining() == 0) return pattern.empty() && hashes.remaining() == 0;
         const std::string_view part = take_part(pattern);
@@ -128,6 +147,20 @@ LogId read_log_id(Reader& in) {
     return log;
 }
 
+base::Bytes with_checksum(base::ByteView body) {
+    Writer out(kWordBytes + body.size());
+    write_fixed(out, base::checksum(body));
+    out.raw(body);
+    return out.take();
+}
+
+std::optional<base::ByteView> behind_checksum(base::ByteView bytes) {
+    Reader in("checksum", bytes);
+    const std::uint64_t sum = read_fixed(in, "checksum");
+    const base::ByteView body = in.raw("body", in.remaining());
+    return in.ok() && sum == base::checksum(body) ? std::optional(body) : std::nullopt;
+}
+
 base::Status check_event(std::size_t payload_bytes, const EventHeaders& headers) {
     if (payload_bytes > kEventPayloadMax)
         return base::invalid("event: " + std::to_string(payload_bytes) + " bytes, where 16 MiB are allowed");
@@ -135,38 +168,42 @@ base::Status check_event(std::size_t payload_bytes, const EventHeaders& headers)
     for (const auto& [name, value] : headers) {
         if (name.empty() || !std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; }))
             return base::invalid("header '" + base::printable(name) + "': a name is printable ASCII without spaces");
+        if (name == kEventIdHeader && (value.empty() || value.size() > kEventIdBytesMax))
+            return base::invalid("event id: has " + std::to_string(value.size()) +
+                                 " bytes, where 1 to 128 are allowed");
         bytes += name.size() + value.size();
     }
     if (headers.size() <= kEventHeadersMax && bytes <= kEventHeaderBytesMax) return {};
     return base::invalid("headers: an event has at most 32, with 8 KiB in all");
 }
 
-base::Result<Batch> read_batch(base::ByteView bytes) {
+base::Result<Batch> read_batch(const LogId& log, base::ByteView bytes) {
     if (bytes.size() > kBatchBytesMax) return base::invalid("event batch: is too large");
     Batch batch;
+    batch.log = log;
     batch.bytes = bytes;
     Reader in("event batch", bytes);
-    batch.head = in.bytes("head", kBatchBytesMax);
+    read_batch_head(in, batch);
+    batch.head = bytes.first(in.ok() ? in.offset() : 0);
     batch.signature = in.raw("signature", std::tuple_size_v<base::Signature>);
-    Reader head("event batch", batch.head);
-    read_batch_head(head, batch);
-    if (!head.ok()) return tl::unexpected(in.ok() ? head.error() : in.error());
-    for (BatchSection& section : batch.sections) {
-        section.body = in.bytes("body", kBatchBytesMax);
-        if (section.body.empty()) continue;
-        if (const auto read = read_section_body(batch, section); !read) return tl::unexpected(read.error());
-    }
+    batch.sections.resize(in.count("sections", batch.count));
+    for (BatchSection& section : batch.sections)
+        read_section(in, batch, section);
     if (in.remaining() != 0) in.fail("end", "bytes after the last body");
     return in.finish(std::move(batch));
 }
 
 bool is_authentic(const Batch& batch) {
+    Writer content = begin_signed(batch.log, batch.head);
+    for (const BatchSection& section : batch.sections) {
+        const base::Bytes made =
+            section.body.empty() ? base::Bytes() : commitment_of(batch.first, section.topic, section.body);
+        if (!made.empty() && !section.commitment.empty() && !std::ranges::equal(made, section.commitment)) return false;
+        content.bytes(made.empty() ? section.commitment : base::ByteView(made));
+    }
     base::Signature signature{};
     std::ranges::copy(batch.signature, signature.begin());
-    return base::verify(batch.log.publisher, signed_part(batch.head), signature) &&
-           std::ranges::all_of(batch.sections, [](const BatchSection& section) {
-               return section.body.empty() || std::ranges::equal(base::blake2b(section.body), section.hash);
-           });
+    return base::verify(batch.log.publisher, end_signed(content), signature);
 }
 
 bool omits(const Batch& batch, std::span<const std::string> patterns) {
@@ -177,11 +214,18 @@ bool omits(const Batch& batch, std::span<const std::string> patterns) {
 }
 
 base::Bytes filtered(const Batch& batch, std::span<const std::string> patterns) {
-    Writer out(batch.head.size() + 128);
-    out.bytes(batch.head);
+    Writer out(256);
+    out.raw(batch.head);
     out.raw(batch.signature);
-    for (const BatchSection& section : batch.sections)
-        out.bytes(!section.body.empty() && covers(patterns, section.topic) ? section.body : base::ByteView());
+    out.varint(batch.sections.size());
+    for (const BatchSection& section : batch.sections) {
+        const bool stays = !section.body.empty() && covers(patterns, section.topic);
+        if (stays || !section.commitment.empty())
+            out.bytes(section.commitment);
+        else
+            out.bytes(commitment_of(batch.first, section.topic, section.body));
+        out.bytes(stays ? section.body : base::ByteView());
+    }
     return out.take();
 }
 
@@ -209,10 +253,21 @@ EventHeaders read_headers(const BatchEvent& event) {
     return headers;
 }
 
+std::string_view id_of(const BatchEvent& event) {
+    Reader in("headers", event.headers);
+    for (std::size_t left = in.count("headers", kEventHeadersMax); left > 0; --left) {
+        const std::string_view name = base::as_text(in.bytes("name", kEventHeaderBytesMax));
+        const std::string_view value = base::as_text(in.bytes("value", kEventHeaderBytesMax));
+        if (name == kEventIdHeader) return value;
+    }
+    return {};
+}
+
 void BatchBuilder::add(std::string_view topic, const EventHeaders& headers, base::ByteView payload) {
     auto found = topics_.find(topic);
     if (found == topics_.end()) {
-        found = topics_.emplace(topic, Events{0, Writer(payload.size() + 16)}).first;
+        found = topics_.emplace(topic, Events{0, Writer(topic.size() + payload.size() + 32)}).first;
+        found->second.bytes.text(topic);
         bytes_ += topic.size() + kSectionOverheadMax;
     }
     Writer& out = found->second.bytes;
@@ -228,36 +283,33 @@ void BatchBuilder::add(std::string_view topic, const EventHeaders& headers, base
     bytes_ += out.size() - before;
 }
 
-base::Bytes BatchBuilder::seal(const base::SecretKey& key, const BatchHead& head, base::ByteView ticket) {
-    Writer table(256);
-    table.u8(kEventBatchVersion);
-    write(table, head.log);
-    write(table, head.first);
-    table.varint(head.count);
-    write_fixed(table, head.previous_epoch);
-    table.varint(head.unix_ms);
-    table.bytes(ticket);
-    table.varint(topics_.size());
-    const base::SipKey parts = part_key(head.first), salts = salt_key(key, head.first);
-    std::vector<base::Bytes> bodies;
+base::Bytes BatchBuilder::seal(const base::SecretKey& key, const BatchHead& head) {
+    Writer fields;
+    write(fields, head.first);
+    fields.varint(head.count);
+    fields.boolean(head.previous_epoch != head.first.epoch);
+    if (head.previous_epoch != head.first.epoch) write_fixed(fields, head.previous_epoch);
+    fields.varint(head.unix_ms);
+    const base::Bytes head_bytes = fields.take();
+    Writer content = begin_signed(head.log, head_bytes);
+    const base::SipKey salts = salt_key(key, head.first);
+    std::vector<std::pair<base::Bytes, base::Bytes>> sections;
     for (auto& [topic, events] : topics_) {
-        Writer body(events.bytes.size() + topic.size() + 16);
-        write_fixed(body, base::siphash(salts, base::as_bytes(topic)));
-        body.text(topic);
-        body.varint(events.count);
-        body.raw(events.bytes.take());
-        table.varint(static_cast<std::uint64_t>(std::ranges::count(topic, '/')));
-        std::string_view rest = topic;
-        for (take_part(rest); !rest.empty();)
-            write_fixed(table, base::siphash(parts, base::as_bytes(take_part(rest))));
-        table.raw(base::blake2b(bodies.emplace_back(body.take())));
+        events.bytes.u8(static_cast<std::uint8_t>(events.count >> 8U));
+        events.bytes.u8(static_cast<std::uint8_t>(events.count));
+        write_fixed(events.bytes, base::siphash(salts, base::as_bytes(topic)));
+        auto& [commitment, body] = sections.emplace_back(base::Bytes(), events.bytes.take());
+        commitment = commitment_of(head.first, topic, body);
+        content.bytes(commitment);
     }
-    const base::Bytes table_bytes = table.take();
-    Writer out(table_bytes.size() + bytes_ + 128);
-    out.bytes(table_bytes);
-    out.raw(key.sign(signed_part(table_bytes)));
-    for (const base::Bytes& body : bodies)
+    Writer out(head_bytes.size() + bytes_ + 128);
+    out.raw(head_bytes);
+    out.raw(key.sign(end_signed(content)));
+    out.varint(sections.size());
+    for (const auto& [commitment, body] : sections) {
+        out.bytes(body.size() > kShortBodyMax ? base::ByteView(commitment) : base::ByteView());
         out.bytes(body);
+    }
     *this = {};
     return out.take();
 }

@@ -4,23 +4,31 @@
 // sent. Its events are grouped by topic into *sections*. A holder can omit the body of a section: the signature still
 // holds, and a reader can see whether the section matched its pattern, but not its topic or its events.
 //
-//   batch    head (bytes) · signature (64 bytes) over "grapevine event batch 1" || BLAKE2b(head) · each body (bytes)
-//   head     version u8 · publisher (32 bytes) · tenant · epoch (8 bytes) · offset u64 · count u32 · epoch of the batch
-//            before (8 bytes) · time u64 · admission ticket (bytes) · list of sections
-//   section  number of parts after the tenant u8 · SipHash of each (8 bytes) · BLAKE2b of the body (32 bytes)
-//   body     salt (8 bytes) · topic · count u32 · for each event: index in the batch u32, list of headers (name,
-//            value), payload (bytes)
+//   batch       head · signature (64 bytes) · list of sections
+//   head        epoch (8 bytes) · offset u64 · count u32 · epoch of the batch before (8 bytes; absent if it is the
+//               same) · time u64
+//   section     commitment (bytes) · body (bytes). Either may be empty: a short body stands for its commitment.
+//   commitment  SipHash of each part of the topic after the tenant (8 bytes each) · BLAKE2b of the body (32 bytes)
+//   body        topic · for each event: index in the batch u32, list of headers (name, value), payload (bytes) · count
+//               (2 bytes) · salt (8 bytes)
+//
+// The signature is over "grapevine event batch 1" and the BLAKE2b of the log's id, the head and all commitments. The
+// batch does not contain that id, because its folder or its read names the log.
 //
 // Numbers are postcard varints, except for those with a size, which are big-endian. The key of the SipHash is the epoch
-// and the offset. The salt keeps a reader from guessing an omitted body. An omitted body is empty.
+// and the offset. The salt keeps a reader from guessing an omitted body.
 //
 // Each batch names the position at which the batch before it ended. So whoever reads signed batches notices one that is
 // missing or out of order, as with a hash chain, but can verify each batch alone.
+//
+// A batch without sections is a *restore marker*. It takes one offset, and says that the epochs before it may be lower
+// than some that the publisher had written before it was restored.
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,31 +39,19 @@
 #include "base/ed25519.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "wire/event_runs.hpp"
 #include "wire/postcard.hpp"
 #include "wire/topic_names.hpp"
 
 namespace grapevine::wire {
 
-inline constexpr std::uint8_t kEventBatchVersion = 1;
 inline constexpr std::size_t kEventPayloadMax = 16U << 20U;
 inline constexpr std::size_t kEventHeadersMax = 32;
 inline constexpr std::size_t kEventHeaderBytesMax = 8U << 10U;  // All names and values of one event.
+inline constexpr std::string_view kEventIdHeader = "event-id";  // A log takes an event with such an id only once.
+inline constexpr std::size_t kEventIdBytesMax = 128;
 inline constexpr std::size_t kBatchEventsMax = 4096;
 inline constexpr std::size_t kBatchBytesMax = kEventPayloadMax + (16U << 10U);
-
-// A place in a log, before the event with this offset. A publisher begins a new epoch after each start. Epochs
-// increase, and offsets go on from one to the next. They repeat only if the publisher has lost the end of its log.
-struct Position {
-    std::uint64_t epoch = 0;
-    std::uint64_t offset = 0;
-    friend auto operator<=>(const Position&, const Position&) = default;
-};
-
-// The events from `from` up to, but without, `to`.
-struct Span {
-    Position from, to;
-    friend bool operator==(const Span&, const Span&) = default;
-};
 
 // A publisher has one log for each tenant.
 struct LogId {
@@ -70,6 +66,9 @@ void write(Writer& out, const Position& position);
 void write(Writer& out, const LogId& log);
 Position read_position(Reader& in);
 LogId read_log_id(Reader& in);
+// Eight bytes of base::checksum(), and the body; and that body again, unless it is damaged.
+[[nodiscard]] base::Bytes with_checksum(base::ByteView body);
+[[nodiscard]] std::optional<base::ByteView> behind_checksum(base::ByteView bytes);
 
 using EventHeaders = std::vector<std::pair<std::string, std::string>>;
 // Sizes; a name is printable ASCII without spaces, and is not empty.
@@ -84,11 +83,12 @@ struct BatchHead {
 
     [[nodiscard]] Position end() const { return {first.epoch, first.offset + count}; }
     [[nodiscard]] Position previous_end() const { return {previous_epoch, first.offset}; }
+    [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
 };
 
 // The views of these three point into the bytes that were read.
 struct BatchSection {
-    base::ByteView part_hashes, hash;
+    base::ByteView commitment;
     base::ByteView body;  // Empty: omitted, and so is the rest.
     std::string_view topic;
     std::uint32_t count = 0;
@@ -96,8 +96,9 @@ struct BatchSection {
 };
 struct Batch : BatchHead {
     base::ByteView bytes, head, signature;
-    base::ByteView ticket;  // Unexamined; empty in an open mesh.
     std::vector<BatchSection> sections;
+
+    [[nodiscard]] bool is_restore_marker() const { return sections.empty(); }
 };
 struct BatchEvent {
     std::uint32_t index = 0;
@@ -108,7 +109,7 @@ struct BatchEvent {
 
 // Checks the form of all but the events. Nothing is believed before is_authentic(), unless the publisher itself has
 // sent it.
-base::Result<Batch> read_batch(base::ByteView bytes);
+base::Result<Batch> read_batch(const LogId& log, base::ByteView bytes);
 [[nodiscard]] bool is_authentic(const Batch& batch);
 // Whether an omitted section has a topic that matches.
 [[nodiscard]] bool omits(const Batch& batch, std::span<const std::string> patterns);
@@ -117,6 +118,8 @@ base::Result<Batch> read_batch(base::ByteView bytes);
 // The events that match, in the order in which they were published.
 base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<const std::string> patterns);
 [[nodiscard]] EventHeaders read_headers(const BatchEvent& event);
+// The value of its kEventIdHeader; empty if it has none.
+[[nodiscard]] std::string_view id_of(const BatchEvent& event);
 
 class BatchBuilder {
 public:
@@ -125,8 +128,8 @@ public:
     [[nodiscard]] std::uint32_t count() const { return count_; }
     // An upper bound of what the events and their sections take.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    // `head.count` is count(), which is not 0. The builder is empty afterwards.
-    [[nodiscard]] base::Bytes seal(const base::SecretKey& key, const BatchHead& head, base::ByteView ticket);
+    // `head.count` is count(), or 1 for a restore marker. The builder is empty afterwards.
+    [[nodiscard]] base::Bytes seal(const base::SecretKey& key, const BatchHead& head);
 
 private:
     struct Events {

@@ -1,9 +1,10 @@
 #include "wire/event_cursor.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/encoding.hpp"
-#include "base/hashes.hpp"
+#include "wire/digest.hpp"
 
 namespace grapevine::wire {
 
@@ -12,68 +13,79 @@ namespace {
 constexpr std::string_view kCursorPrefix = "cursor";
 constexpr std::uint8_t kCursorVersion = 1;
 
-LogCursor read_log_cursor(Reader& in) {
-    LogCursor log;
-    log.done.resize(in.count("spans", kCursorSpansMax));
-    Position before;
-    for (Span& span : log.done) {
-        span = {read_position(in), read_position(in)};
-        if (span.from < before || span.to < span.from) in.fail("spans", "must ascend");
-        before = span.to;
+enum class EpochForm : std::uint8_t { none, same, other };
+
+// Each remembers the epoch that it has had last.
+struct PositionWriter {
+    void epoch(std::uint64_t value) {
+        const EpochForm form = value == 0 ? EpochForm::none : value == last ? EpochForm::same : EpochForm::other;
+        out.u8(static_cast<std::uint8_t>(form));
+        if (form == EpochForm::other) write_fixed(out, last = value);
     }
-    if (log.done.empty()) in.fail("spans", "there must be one");
-    log.gap_end = read_position(in);
-    log.listed_day = in.u32("day");
+    void position(const Position& value) {
+        epoch(value.epoch);
+        out.varint(value.offset);
+    }
+    Writer& out;
+    std::uint64_t last = 0;
+};
+struct PositionReader {
+    std::uint64_t epoch() {
+        const auto form = static_cast<EpochForm>(in.discriminant("epoch", 3));
+        if (form == EpochForm::other) last = read_fixed(in, "epoch");
+        return form == EpochForm::none ? 0 : last;
+    }
+    Position position() { return {epoch(), in.u64("offset")}; }
+    Reader& in;
+    std::uint64_t last = 0;
+};
+
+void write_log_cursor(Writer& out, const LogCursor& log) {
+    PositionWriter positions{out};
+    RunSet done = log.done;
+    done.limit(kCursorRunsMax);
+    out.varint(done.runs().size());
+    for (const Run& run : done.runs()) {
+        positions.epoch(run.previous_epoch);
+        positions.position(run.from);
+        positions.position(run.to);
+    }
+    positions.position(log.gap_end > done.end() ? log.gap_end : Position());
+    out.varint(log.listed);
+}
+
+LogCursor read_log_cursor(Reader& in) {
+    PositionReader positions{in};
+    LogCursor log;
+    for (std::size_t runs = in.count("runs", kCursorRunsMax); runs > 0; --runs) {
+        const std::uint64_t previous_epoch = positions.epoch();
+        const Run run{positions.position(), positions.position(), previous_epoch};
+        const bool ascends =
+            run.from < run.to && run.to < kBeyondAll && (log.done.empty() || log.done.end() < run.from);
+        if (!ascends || run.previous_epoch > run.from.epoch) in.fail("runs", "must ascend");
+        log.done.add(run);
+    }
+    if (const Position gap_end = positions.position(); gap_end > log.done.end()) log.gap_end = gap_end;
+    log.listed = in.u32("listed");
     return log;
 }
 
 }  // namespace
 
-void LogCursor::add(const Span& span) {
-    if (span.from == position()) {
-        done.back().to = span.to;
-        return;
-    }
-    Span joined = span;
-    std::erase_if(done, [&](const Span& known) {
-        if (known.to < span.from || span.to < known.from) return false;
-        joined = {std::min(joined.from, known.from), std::max(joined.to, known.to)};
-        return true;
-    });
-    done.insert(std::ranges::upper_bound(done, joined.from, {}, &Span::from), joined);
-    if (done.size() <= kCursorSpansMax) return;
-    done[1].from = done[0].from;
-    done.erase(done.begin());
-}
-
-std::optional<Span> LogCursor::missed_until(Position end) const {
-    const auto after = std::ranges::lower_bound(done, end, {}, &Span::to);
-    if (after == done.end() || after == done.begin() || after->from < end) return std::nullopt;
-    return Span{std::prev(after)->to, end};
-}
-
 std::string cursor_text(const Cursor& cursor) {
     Writer body;
     body.u8(kCursorVersion);
     body.text(cursor.pattern);
-    body.u8(static_cast<std::uint8_t>(cursor.start.kind));
-    body.varint(cursor.start.ms);
+    body.boolean(cursor.is_new);
+    body.varint(cursor.is_new && !cursor.start.is_by_age() ? cursor.start.published_before_ms : 0);
     body.varint(cursor.logs.size());
+    std::string_view tenant;
     for (const auto& [id, log] : cursor.logs) {
-        write(body, id);
-        body.varint(log.done.size());
-        for (const Span& span : log.done) {
-            write(body, span.from);
-            write(body, span.to);
-        }
-        write(body, log.gap_end);
-        body.varint(log.listed_day);
+        body.raw(id.publisher.view());
+        body.text(std::exchange(tenant, id.tenant) == id.tenant ? std::string_view() : tenant);
+        write_log_cursor(body, log);
     }
-    const base::Bytes bytes = body.take();
-    Writer out(bytes.size() + 8);
-    write_fixed(out, base::checksum(bytes));
-    out.raw(bytes);
-    return std::string(kCursorPrefix) + base::base32_encode(out.take());
+    return std::string(kCursorPrefix) + base::base32_encode(with_checksum(body.take()));
 }
 
 base::Result<Cursor> decode_cursor(base::ByteView bytes) {
@@ -82,9 +94,15 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
     Cursor cursor;
     cursor.pattern = base::to_text(in.bytes("pattern", kTopicBytesMax));
     if (!check_pattern(cursor.pattern)) in.fail("pattern", "is none");
-    cursor.start = {static_cast<ReadStart::Kind>(in.discriminant("start", 3)), in.u64("time")};
+    cursor.is_new = in.boolean("is new");
+    cursor.start = ReadStart::at_time(in.u64("time"));
+    if (cursor.start.is_by_age() || (!cursor.is_new && cursor.start != ReadStart())) in.fail("time", "is none");
+    LogId id;
     for (std::size_t logs = in.count("logs", kCursorLogsMax); logs > 0 && in.ok(); --logs) {
-        const LogId id = read_log_id(in);
+        id.publisher = in.id<base::EndpointId>("publisher");
+        if (const base::ByteView tenant = in.bytes("tenant", kNameMax); !tenant.empty())
+            id.tenant = base::to_text(tenant);
+        if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is no name");
         cursor.logs[id] = read_log_cursor(in);
     }
     return in.finish(std::move(cursor));
@@ -98,11 +116,9 @@ base::Result<Cursor> parse_cursor(std::string_view text, std::string_view patter
     if (!text.starts_with(kCursorPrefix)) return base::invalid(subject + "must begin with 'cursor'");
     if (text.size() > kCursorTextMax) return base::invalid(subject + "is too long");
     const base::Bytes bytes = base::base32_decode(text.substr(kCursorPrefix.size())).value_or(base::Bytes());
-    Reader in("cursor", bytes);
-    const std::uint64_t sum = read_fixed(in, "checksum");
-    const base::ByteView body = in.raw("body", in.remaining());
-    if (!in.ok() || sum != base::checksum(body)) return base::invalid(subject + "is damaged or cut off");
-    auto cursor = decode_cursor(body);
+    const auto body = behind_checksum(bytes);
+    if (!body) return base::invalid(subject + "is damaged or cut off");
+    auto cursor = decode_cursor(*body);
     if (!cursor || cursor->pattern == pattern) return cursor;
     return base::invalid("cursor: is of pattern '" + cursor->pattern + "', not of '" + base::printable(pattern) + "'");
 }

@@ -1,17 +1,19 @@
 #pragma once
 
-// A *cursor* says how far a subscriber has read each log. The subscriber keeps it, as text: "cursor" and the base32 of
+// A *cursor* says what a subscriber has read of each log. The subscriber keeps it, as text: "cursor" and the base32 of
 //
-//   checksum of the rest (8 bytes) · version u8 · pattern · start u8 · time u64 · list of logs
-//   log: publisher (32 bytes) · tenant · list of spans · position of the last gap · day u32
+//   checksum of the rest (8 bytes) · version u8 · pattern · is new · start time u64 · list of logs
+//   log  publisher (32 bytes) · tenant, or nothing for that of the log before · list of runs · gap end · listed u32
+//   run  previous epoch · from · to
+//
+// A position is an epoch and an offset u64. An epoch is 0 for none, 1 for the one that was written last, or 2 and eight
+// bytes. So a log that was read in one epoch takes about 80 characters.
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/result.hpp"
 #include "wire/event_batch.hpp"
@@ -19,30 +21,24 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kCursorLogsMax = 16384;
-inline constexpr std::size_t kCursorSpansMax = 8;
-inline constexpr std::size_t kCursorTextMax = 12U << 20U;
+inline constexpr std::size_t kCursorLogsMax = 131'072;
+inline constexpr std::size_t kCursorRunsMax = 16;
+inline constexpr std::size_t kCursorTextMax = 16U << 20U;
 
 struct LogCursor {
-    // What was delivered, reported as a gap, or lies before the start: ascending, and never empty. There are several
-    // spans if the publisher has restarted. Events between them turn up only if it had lost the end of its log.
-    std::vector<Span> done{Span{}};
-    Position gap_end{};            // Of a gap that was reported ahead of position().
-    std::uint32_t listed_day = 0;  // When a holder last listed the log, in days since 1970.
-
-    [[nodiscard]] Position position() const { return done.back().to; }
-    // Adds a span. If there are more than kCursorSpansMax, the oldest two become one.
-    void add(const Span& span);
-    // If events end at `end`, before position(), and the last one is not done: all from the span before to there.
-    [[nodiscard]] std::optional<Span> missed_until(Position end) const;
+    RunSet done{};             // What was delivered, or lies before the start. A gap is not: its events may still come.
+    Position gap_end{};        // Up to here, a gap beyond done.end() was reported or needs no report.
+    std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
     friend bool operator==(const LogCursor&, const LogCursor&) = default;
 };
 
 struct Cursor {
     std::string pattern;
-    // Where logs begin that it does not name. `ms` is a Unix time for each kind.
-    ReadStart start;
-    std::map<LogId, LogCursor> logs;
+    // Where logs begin that it does not name. An age means nothing at another time, so the text keeps only a Unix time,
+    // and only while the cursor is new. Otherwise such a log is read from its oldest event.
+    ReadStart start{};
+    std::map<LogId, LogCursor> logs{};
+    bool is_new = true;  // It has never caught up. What has expired before it began is then no gap.
     friend bool operator==(const Cursor&, const Cursor&) = default;
 };
 

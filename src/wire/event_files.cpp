@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <vector>
 
 #include "base/encoding.hpp"
 #include "base/hashes.hpp"
@@ -12,14 +13,33 @@ namespace grapevine::wire {
 
 namespace {
 
-constexpr std::string_view kRecordMagic = "GVEV";
-constexpr std::size_t kChecksumEnd = 12;
-constexpr std::size_t kNumberDigits = 16;
+constexpr std::string_view kRecordMagic = "GV";
+constexpr std::size_t kChecksumAt = 3, kSizeAt = 7, kStoredAt = 11;
+constexpr std::array<std::string_view, 3> kSegmentSuffixes{".open", ".log", ".expired"};
 
-std::string digits_of(std::uint64_t number) {
-    Writer out;
-    write_fixed(out, number);
-    return base::hex_encode(out.take());
+std::string hex_of(std::uint64_t number, std::size_t digits_min = 1) {
+    std::array<char, 16> digits{};
+    const std::string text(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr);
+    return std::string(digits_min - std::min(digits_min, text.size()), '0') + text;
+}
+
+void put_number(std::span<std::uint8_t> place, std::uint64_t number) {
+    for (std::size_t i = place.size(); i > 0; number >>= 8U)
+        place[--i] = static_cast<std::uint8_t>(number);
+}
+
+std::uint64_t number_in(base::ByteView place) {
+    std::uint64_t number = 0;
+    for (const std::uint8_t byte : place)
+        number = number << 8U | byte;
+    return number;
+}
+
+std::uint32_t checksum_of(const LogId& log, base::ByteView record) {
+    base::SipKey key{};
+    std::copy_n(log.publisher.bytes.begin(), key.size(), key.begin());
+    return static_cast<std::uint32_t>(base::checksum(record.subspan(kSizeAt)) ^ record[kRecordMagic.size()] ^
+                                      base::siphash(key, base::as_bytes(log.tenant)));
 }
 
 // Up to where the next record may begin.
@@ -31,58 +51,103 @@ ScannedRecord skip_damage(base::ByteView data) {
 
 }  // namespace
 
-std::string segment_path(const SegmentName& name) {
-    std::string path = name.log.tenant + '/' + name.log.publisher.hex() + '/' + digits_of(name.first.epoch) + '-' +
-                       digits_of(name.first.offset);
-    if (!name.is_sealed) return path + ".open";
-    for (const std::uint64_t number : {name.end_offset, name.stored_ms, name.published_ms})
-        path += '-' + digits_of(number);
-    return path + ".log";
+std::string segment_path(const LogId& log, const SegmentName& name) {
+    std::vector<std::uint64_t> numbers{name.first.epoch, name.first.offset};
+    if (name.kind == SegmentName::Kind::expired) numbers.push_back(name.stored_ms);
+    if (name.kind == SegmentName::Kind::sealed)
+        numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
+                                       name.filter, name.has_ids ? 1U : 0U});
+    std::string path = log.tenant + '/' + log.publisher.hex() + '/' + hex_of(name.serial, 16);
+    for (const std::uint64_t number : numbers)
+        path += '-' + hex_of(number);
+    return path.append(kSegmentSuffixes.at(static_cast<std::size_t>(name.kind)));
 }
 
-std::optional<SegmentName> parse_segment_path(std::string_view path) {
+std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view path) {
     std::string_view rest = path;
     const auto tenant = parse_name("tenant", take_part(rest));
     const auto publisher = base::EndpointId::parse(take_part(rest));
-    if (!tenant || !publisher) return std::nullopt;
-    std::array<std::uint64_t, 5> numbers{};
-    for (std::size_t i = 0; i < numbers.size() && rest.size() > kNumberDigits; ++i) {
-        std::from_chars(rest.data(), rest.data() + kNumberDigits, numbers[i], 16);
-        rest.remove_prefix(kNumberDigits + 1);
-    }
-    SegmentName name{
-        {*publisher, *tenant}, {numbers[0], numbers[1]}, rest == "log", numbers[2], numbers[3], numbers[4]};
-    if (!name.is_sealed) name.end_offset = name.first.offset;
-    if (segment_path(name) != path || name.end_offset < name.first.offset) return std::nullopt;
-    return name;
+    const auto* suffix = std::ranges::find_if(kSegmentSuffixes, [&](auto one) { return rest.ends_with(one); });
+    if (!tenant || !publisher || suffix == kSegmentSuffixes.end()) return std::nullopt;
+    std::array<std::uint64_t, 9> n{};
+    const char *next = rest.data(), *const end = rest.data() + rest.size() - suffix->size();
+    for (std::size_t i = 0; i < n.size() && next < end; ++i)
+        next = std::from_chars(next, end, n[i], 16).ptr + 1;
+    SegmentName name{static_cast<SegmentName::Kind>(suffix - kSegmentSuffixes.begin()), n[0], {n[1], n[2]}, n[2]};
+    if (name.kind == SegmentName::Kind::expired) name.stored_ms = n[3];
+    if (name.kind == SegmentName::Kind::sealed)
+        name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
+    const LogId log{*publisher, *tenant};
+    const bool is_sound = name.first.epoch != 0 && name.first < kBeyondAll && name.end_offset >= name.first.offset &&
+                          name.previous_epoch <= name.first.epoch &&
+                          std::max(name.serial, name.stored_ms) <= kStoredMsMax;
+    return is_sound && segment_path(log, name) == path ? std::optional(std::pair(log, name)) : std::nullopt;
 }
 
-void append_record(base::Bytes& out, std::uint64_t stored_ms, base::ByteView batch) {
-    Writer head;
-    head.raw(base::as_bytes(kRecordMagic));
-    for (const std::uint64_t number : {std::uint64_t{0}, std::uint64_t{batch.size()}, stored_ms})
-        write_fixed(head, number);
+void append_record(base::Bytes& out, const LogId& log, RecordKind kind, std::uint64_t stored_ms,
+                   base::ByteView content) {
     const std::size_t begin = out.size();
-    const base::Bytes bytes = head.take();
-    out.insert(out.end(), bytes.begin(), bytes.end());
-    out.insert(out.end(), batch.begin(), batch.end());
-    Writer sum;
-    write_fixed(sum, base::checksum(base::ByteView(out).subspan(begin + kChecksumEnd)));
-    std::ranges::copy(sum.take(), out.data() + begin + kRecordMagic.size());
+    out.resize(begin + kRecordHeadBytes);
+    out.insert(out.end(), content.begin(), content.end());
+    const std::span<std::uint8_t> record = std::span(out).subspan(begin);
+    std::ranges::copy(kRecordMagic, record.begin());
+    record[kRecordMagic.size()] = static_cast<std::uint8_t>(kind);
+    put_number(record.subspan(kSizeAt, kStoredAt - kSizeAt), content.size());
+    put_number(record.subspan(kStoredAt, kRecordHeadBytes - kStoredAt), stored_ms);
+    put_number(record.subspan(kChecksumAt, kSizeAt - kChecksumAt), checksum_of(log, record));
 }
 
-ScannedRecord scan_record(base::ByteView data, std::uint64_t file_left) {
+ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t file_left) {
     if (file_left < kRecordHeadBytes) return {ScannedRecord::Kind::damaged, data.size()};
     if (data.size() < kRecordHeadBytes) return {ScannedRecord::Kind::partial, kRecordHeadBytes};
-    Reader in("record", data);
-    const bool has_magic = base::as_text(in.raw("magic", kRecordMagic.size())) == kRecordMagic;
-    const std::uint64_t sum = read_fixed(in, "checksum"), size = read_fixed(in, "size");
-    const std::uint64_t stored_ms = read_fixed(in, "time");
-    if (!has_magic || size > kBatchBytesMax || kRecordHeadBytes + size > file_left) return skip_damage(data);
+    const auto kind = static_cast<RecordKind>(data[kRecordMagic.size()]);
+    const std::uint64_t size = number_in(data.subspan(kSizeAt, kStoredAt - kSizeAt));
+    if (!base::as_text(data).starts_with(kRecordMagic) || (kind != RecordKind::batch && kind != RecordKind::ticket) ||
+        size > kBatchBytesMax || kRecordHeadBytes + size > file_left)
+        return skip_damage(data);
     const std::size_t bytes = kRecordHeadBytes + size;
     if (data.size() < bytes) return {ScannedRecord::Kind::partial, bytes};
-    if (base::checksum(data.first(bytes).subspan(kChecksumEnd)) != sum) return skip_damage(data);
-    return {ScannedRecord::Kind::whole, bytes, stored_ms, data.subspan(kRecordHeadBytes, size)};
+    if (checksum_of(log, data.first(bytes)) != number_in(data.subspan(kChecksumAt, kSizeAt - kChecksumAt)))
+        return skip_damage(data);
+    return {kind == RecordKind::batch ? ScannedRecord::Kind::batch : ScannedRecord::Kind::ticket, bytes,
+            number_in(data.subspan(kStoredAt, kRecordHeadBytes - kStoredAt)), data.subspan(kRecordHeadBytes, size)};
+}
+
+base::Bytes encode(const EventState& state) {
+    Writer body;
+    body.varint(state.first_ms);
+    body.varint(state.running_ms);
+    body.varint(state.keepers.size());
+    for (const auto& [id, keeper] : state.keepers) {
+        body.raw(id.view());
+        write_fixed(body, keeper.keeps.bits);
+        body.boolean(keeper.is_remote);
+    }
+    body.varint(state.logs.size());
+    for (const auto& [log, span] : state.logs) {
+        write(body, log);
+        write(body, span.from);
+        write(body, span.to);
+    }
+    return with_checksum(body.take());
+}
+
+base::Result<EventState> decode_event_state(base::ByteView bytes) {
+    const auto body = behind_checksum(bytes);
+    if (!body) return base::invalid("event state: is damaged");
+    Reader in("event state", *body);
+    EventState state{in.u64("first time"), in.u64("time")};
+    if (state.running_ms < state.first_ms || state.running_ms > kStoredMsMax) in.fail("time", "is out of range");
+    for (std::size_t left = in.count("keepers", kKnownKeepersMax); left > 0; --left) {
+        const auto id = in.id<base::EndpointId>("keeper");
+        state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote")};
+    }
+    for (std::size_t left = in.count("logs", kSavedLogsMax); left > 0 && in.ok(); --left) {
+        Span& span = state.logs[read_log_id(in)];
+        span = {read_position(in), read_position(in)};
+        if (span.to < span.from || span.to >= kBeyondAll) in.fail("log", "has no valid end");
+    }
+    return in.finish(std::move(state));
 }
 
 }  // namespace grapevine::wire

@@ -1,17 +1,27 @@
 #pragma once
 
 // The files of event logs. A log is a folder TENANT/PUBLISHER of *segments*. A segment holds consecutive batches of one
-// epoch, each in a *record*:
+// epoch. A keeper's segment begins with two copies of the admission ticket under which it took them. Each of these is
+// in a *record*:
 //
-//   "GVEV" · checksum of the rest (8 bytes) · size of the batch (8 bytes) · when it was stored, in Unix ms (8 bytes) ·
-//   the batch
+//   "GV" · 'E' for a batch or 'T' for a ticket · checksum of the rest and of the log's id (4 bytes) · size (4 bytes) ·
+//   when it was stored (6 bytes) · content
 //
-// The name of a segment is all the index that there is. It is EPOCH-FIRST.open while the file grows. When the file is
-// complete and synced, it becomes EPOCH-FIRST-END-STORED-PUBLISHED.log, with its offsets and the latest of its times.
-// Each number has 16 hex digits. An empty file with such a name stands for events that have expired.
+// The names of the files are all the index that there is. Their numbers are in hex, with 16 digits for the serial:
+//
+//   SERIAL-EPOCH-FIRST.open                                   a segment that grows
+//   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
+//   SERIAL-EPOCH-END-STORED.expired                           an empty file: all before this position has expired
+//
+// "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
+// "state" keeps that clock, the keepers that the node knows, and how much it had of each log:
+//
+//   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
+//   list of (log, first position, end)
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,36 +31,62 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kRecordHeadBytes = 28;
+inline constexpr std::size_t kRecordHeadBytes = 17;
+inline constexpr std::uint64_t kStoredMsMax = (std::uint64_t{1} << 48U) - 1;
+inline constexpr std::size_t kKnownKeepersMax = 64;
+inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
 
 struct SegmentName {
-    LogId log;
-    Position first;
-    bool is_sealed = false;  // Otherwise the name has none of the following.
+    enum class Kind : std::uint8_t { open, sealed, expired };
+    Kind kind = Kind::open;
+    std::uint64_t serial = 0;  // Ascends within a log. Where two segments have an event, the later one counts.
+    Position first{};
+    // The name of an open segment has none of the following.
     std::uint64_t end_offset = 0;
-    std::uint64_t stored_ms = 0, published_ms = 0;
+    std::uint64_t previous_epoch = 0;
+    std::uint64_t stored_ms = 0, published_ms = 0;  // The latest of its batches.
+    std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
+    bool has_ids = false;                           // Some event has a kEventIdHeader.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
+    [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
     friend bool operator==(const SegmentName&, const SegmentName&) = default;
 };
-[[nodiscard]] std::string segment_path(const SegmentName& name);
+[[nodiscard]] std::string segment_path(const LogId& log, const SegmentName& name);
 // Nothing for any other path.
-[[nodiscard]] std::optional<SegmentName> parse_segment_path(std::string_view path);
+[[nodiscard]] std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view path);
 
-void append_record(base::Bytes& out, std::uint64_t stored_ms, base::ByteView batch);
+enum class RecordKind : std::uint8_t { batch = 'E', ticket = 'T' };
+void append_record(base::Bytes& out, const LogId& log, RecordKind kind, std::uint64_t stored_ms,
+                   base::ByteView content);
 
 struct ScannedRecord {
     enum class Kind : std::uint8_t {
-        whole,    // `bytes` is its size.
+        batch,    // `bytes` is its size.
+        ticket,   // Likewise.
         partial,  // `bytes` is how many it takes to say more.
-        damaged,  // `bytes` is how many to skip, at least one.
+        damaged,  // `bytes` is how many to skip, at least one. A record of another log counts as damaged.
     };
     Kind kind = Kind::damaged;
     std::size_t bytes = 0;
     std::uint64_t stored_ms = 0;
-    base::ByteView batch{};
+    base::ByteView content{};
 };
 // The record at the beginning of `data`, which is not empty. The file has `file_left` bytes from there on.
-[[nodiscard]] ScannedRecord scan_record(base::ByteView data, std::uint64_t file_left);
+[[nodiscard]] ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t file_left);
+
+struct KnownKeeper {
+    TenantSet keeps;
+    bool is_remote = false;  // It is in another mesh.
+    friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
+};
+struct EventState {
+    std::uint64_t first_ms = 0, running_ms = 0;
+    std::map<base::EndpointId, KnownKeeper> keepers{};  // At most kKnownKeepersMax.
+    std::map<LogId, Span> logs{};                       // At most kSavedLogsMax.
+    friend bool operator==(const EventState&, const EventState&) = default;
+};
+[[nodiscard]] base::Bytes encode(const EventState& state);
+base::Result<EventState> decode_event_state(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -80,7 +80,9 @@ void fields_of_part(auto& io, T& part) {
     if constexpr (kIsFrame<T, Span>)
         io(part.from), io(part.to);
     else if constexpr (kIsFrame<T, ReadStart>)
-        io.choice(part.kind, ReadStart::Kind::stored), io(part.ms);
+        io(part.published_before_ms), io(part.older_than_ms);
+    else if constexpr (kIsFrame<T, Shortfall>)
+        io(part.missing), io(part.under_copied), io(part.uncopied), io(part.uncopied_age_s);
     else if constexpr (kIsFrame<T, TopicUse>)
         io.text(part.topic, kTopicBytesMax, check_topic), io(part.events), io(part.bytes), io(part.events_per_minute);
     else if constexpr (kIsFrame<T, ReaderLag>)
@@ -104,15 +106,17 @@ void fields_of(auto& io, T& frame) {
     if constexpr (kIsFrame<T, OpenLogs>) {
         io.choice(frame.role, ReaderRole::inspector), fields_of_list(io, frame.patterns, 1, kPatternsMax);
     } else if constexpr (kIsFrame<T, ReadLog>) {
-        io.either(frame.from);
-        std::visit([&](auto& from) { fields_of_part(io, from); }, frame.from);
+        io.either(frame.what);
+        std::visit([&](auto& what) { fields_of_part(io, what); }, frame.what);
     } else if constexpr (kIsFrame<T, LogKept>) {
         io.text(frame.tenant, kNameMax, check_topic);
     } else if constexpr (kIsFrame<T, LogListed>) {
         fields_of_list(io, frame.spans, 0, kListedSpansMax);
-        io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial);
+        io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial), io(frame.revision);
     } else if constexpr (kIsFrame<T, ReadBatch>) {
         io.rest(frame.batch);
+    } else if constexpr (kIsFrame<T, ReadTicket>) {
+        io.rest(frame.ticket);
     } else if constexpr (kIsFrame<T, Parked>) {
         io.flag(frame.will_wake);
     } else if constexpr (kIsFrame<T, LogsRefused>) {
@@ -120,11 +124,12 @@ void fields_of(auto& io, T& frame) {
     } else if constexpr (kIsFrame<T, LogDescribed>) {
         io(frame.bytes);
         fields_of_list(io, frame.topics, 0, kDescribedMax), fields_of_list(io, frame.readers, 0, kDescribedMax);
+        fields_of_part(io, frame.shortfall);
     }
     if constexpr (requires { frame.span; }) fields_of_part(io, frame.span);
     if constexpr (requires { frame.position; }) io(frame.position);
     if constexpr (requires { frame.survey; }) io(frame.survey);
-    if constexpr (kIsFrame<T, ListEnd>) io.flag(frame.keeps_all);
+    if constexpr (kIsFrame<T, ListEnd>) io.flag(frame.keeps_all), fields_of_list(io, frame.away, 0, kAwayKeepersMax);
 }
 
 template <std::size_t... Index>

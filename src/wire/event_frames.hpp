@@ -22,20 +22,21 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kOpenLogsTag = 0x61;  // The others follow in the order of LogFrame.
 inline constexpr std::uint8_t kWakeTag = 0x62;
-inline constexpr std::size_t kListedSpansMax = 16;
+inline constexpr std::size_t kListedSpansMax = 64;
+inline constexpr std::size_t kAwayKeepersMax = 16;
 inline constexpr std::size_t kDescribedMax = 64;  // Topics, and readers, in one frame.
 
 enum class ReaderRole : std::uint8_t { subscriber, keeper, inspector };
 
-// Where a reader begins in a log of which it has read nothing.
+// Where a reader begins in a log of which it has read nothing. It skips the batches for which both conditions hold, up
+// to the first for which they do not. By default it skips none.
 struct ReadStart {
-    enum class Kind : std::uint8_t {
-        start,
-        published,  // `ms` is a Unix time, by the publisher's clock.
-        stored,     // `ms` is how long ago, by the holder's clock.
-    };
-    Kind kind = Kind::start;
-    std::uint64_t ms = 0;
+    std::uint64_t published_before_ms = 0;  // A Unix time, by the publisher's clock.
+    std::uint64_t older_than_ms = 0;        // By the holder's running clock, so a batch never seems older than it is.
+
+    [[nodiscard]] static ReadStart at_time(std::uint64_t unix_ms) { return {unix_ms, 0}; }
+    [[nodiscard]] static ReadStart ago(std::uint64_t ms) { return {~std::uint64_t{0}, ms}; }
+    [[nodiscard]] bool is_by_age() const { return published_before_ms == ~std::uint64_t{0}; }
     friend bool operator==(const ReadStart&, const ReadStart&) = default;
 };
 
@@ -46,11 +47,11 @@ struct OpenLogs {
     std::uint64_t survey = 0;  // As in Survey.
     friend bool operator==(const OpenLogs&, const OpenLogs&) = default;
 };
-// Replaces an earlier ReadLog of this log. Without a position, the answer is ReadBegin and nothing else.
+// Replaces an earlier ReadLog of this log. With a start in place of a span, the answer is ReadBegin and nothing else.
 struct ReadLog {
     std::uint64_t read = 0;  // A number that the answers repeat.
     LogId log;
-    std::variant<Position, ReadStart> from;
+    std::variant<Span, ReadStart> what;
     friend bool operator==(const ReadLog&, const ReadLog&) = default;
 };
 struct StopRead {
@@ -62,7 +63,7 @@ struct Survey {
     std::uint64_t survey = 0;
     friend bool operator==(const Survey&, const Survey&) = default;
 };
-// A keeper has this part of the holder's own log on its disk.
+// A keeper has on its disk all that the holder has of its own log in this span. What lies before has expired there.
 struct LogKept {
     std::string tenant;
     Span span;
@@ -74,6 +75,10 @@ struct Park {
 };
 struct Woken {
     friend bool operator==(const Woken&, const Woken&) = default;
+};
+// Answers Leaving, when the reader has all that the holder has listed.
+struct HandedOver {
+    friend bool operator==(const HandedOver&, const HandedOver&) = default;
 };
 
 // From the holder.
@@ -87,14 +92,17 @@ struct LogListed {
     std::vector<Span> spans;  // That it has, ascending. The first may have holes if there are kListedSpansMax.
     Position end;             // Of the log as far as it knows, also if it has none of it any more.
     CopyState state = CopyState::idle;
-    bool is_partial = false;  // It keeps only some of the topics that the reader wants.
+    bool is_partial = false;     // It keeps only some of the topics that the reader wants.
+    std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
     std::uint64_t survey = 0;
     bool keeps_all = false;  // It will keep all of the reader's topics, also of publishers that appear later.
+    std::vector<base::EndpointId> away{};  // Keepers of the reader's tenants that it knows, and that are not there.
     friend bool operator==(const ListEnd&, const ListEnd&) = default;
 };
+// A keeper proves the position by a ReadBatch before this: the batch that ends there, without its bodies.
 struct ReadBegin {
     std::uint64_t read = 0;
     Position position;
@@ -105,13 +113,19 @@ struct ReadBatch {
     base::Bytes batch;  // Unexamined; all the rest of the frame.
     friend bool operator==(const ReadBatch&, const ReadBatch&) = default;
 };
+// From a keeper: the publisher's admission ticket under which it took the batches that follow.
+struct ReadTicket {
+    std::uint64_t read = 0;
+    base::Bytes ticket;  // Unexamined; all the rest of the frame.
+    friend bool operator==(const ReadTicket&, const ReadTicket&) = default;
+};
 // Nothing in this span matches. Only the publisher may say so.
 struct ReadSkip {
     std::uint64_t read = 0;
     Span span;
     friend bool operator==(const ReadSkip&, const ReadSkip&) = default;
 };
-// All that it has up to this position was sent. Later batches follow as they come.
+// All that it has of the span was sent, and its log ends at this position. Later batches follow as they come.
 struct ReadEnd {
     std::uint64_t read = 0;
     Position position;
@@ -124,6 +138,10 @@ struct Parked {
 // Begins a stream of its own, to a reader that has parked. It is answered with Woken.
 struct Wake {
     friend bool operator==(const Wake&, const Wake&) = default;
+};
+// Its own logs will not grow any more, and it has listed their ends.
+struct Leaving {
+    friend bool operator==(const Leaving&, const Leaving&) = default;
 };
 struct LogsRefused {
     std::string text;
@@ -143,16 +161,26 @@ struct ReaderLag {
     std::uint64_t events = 0;  // Of the log, that were not sent to it yet.
     friend bool operator==(const ReaderLag&, const ReaderLag&) = default;
 };
+// Events of one log that are less safe than they should be.
+struct Shortfall {
+    std::uint64_t missing = 0;         // A keeper lacks them, between or after others that it has.
+    std::uint64_t under_copied = 0;    // A publisher has them, and fewer keepers than it wants.
+    std::uint64_t uncopied = 0;        // Of these, no keeper has them.
+    std::uint64_t uncopied_age_s = 0;  // Of the oldest.
+    friend bool operator==(const Shortfall&, const Shortfall&) = default;
+};
 struct LogDescribed {
     LogId log;
     std::uint64_t bytes = 0;
     std::vector<TopicUse> topics;
     std::vector<ReaderLag> readers;
+    Shortfall shortfall{};
     friend bool operator==(const LogDescribed&, const LogDescribed&) = default;
 };
 
-using LogFrame = std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd,
-                              ReadBegin, ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed>;
+using LogFrame =
+    std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
+                 ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver>;
 
 // A caller keeps to the limits above; names are valid.
 void append_frame(base::Bytes& out, const LogFrame& frame);

@@ -15,14 +15,17 @@ namespace {
 using namespace grapevine;
 using wire::testing::require;
 
+const wire::LogId kLog{{}, "acme"};
+
 void check_batch(base::ByteView input) {
-    const auto batch = wire::read_batch(input);
+    const auto batch = wire::read_batch(kLog, input);
     if (!batch) return;
     const wire::Patterns some{"*/a/**"};
     for (const wire::BatchEvent& event : wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
-        require(event.index < batch->count && wire::read_headers(event).size() <= wire::kEventHeadersMax);
+        require(event.index < batch->count && wire::read_headers(event).size() <= wire::kEventHeadersMax &&
+                wire::id_of(event).size() <= input.size());
     const base::Bytes bytes = wire::filtered(*batch, some);
-    const auto part = wire::read_batch(bytes);
+    const auto part = wire::read_batch(kLog, bytes);
     require(part && (!wire::is_authentic(*batch) ||
                      (wire::is_authentic(*part) && wire::omits(*part, some) == wire::omits(*batch, some))));
 }
@@ -37,9 +40,9 @@ void check_frames(base::ByteView input) {
 
 void check_file(base::ByteView rest) {
     while (!rest.empty()) {
-        const wire::ScannedRecord record = wire::scan_record(rest, rest.size());
+        const wire::ScannedRecord record = wire::scan_record(kLog, rest, rest.size());
         require(record.kind != wire::ScannedRecord::Kind::partial && record.bytes > 0 && record.bytes <= rest.size());
-        check_batch(record.batch);
+        check_batch(record.content);
         rest = rest.subspan(record.bytes);
     }
 }
@@ -56,7 +59,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)wire::parse_cursor(text, "**");
     if (const auto cursor = wire::decode_cursor(input))
         require(wire::parse_cursor(wire::cursor_text(*cursor), cursor->pattern) == *cursor);
-    if (const auto name = wire::parse_segment_path(text)) require(wire::segment_path(*name) == text);
+    if (const auto name = wire::parse_segment_path(text))
+        require(wire::segment_path(name->first, name->second) == text);
+    (void)wire::decode_event_state(wire::with_checksum(input));
     if (wire::check_pattern(text)) require(wire::covers(text, text) && wire::overlaps(text, "**"));
     if (const auto query = wire::decode_holders_query(input))
         require(wire::decode_holders_query(wire::encode(*query)) == *query);

@@ -24,7 +24,7 @@ base::Bytes two_topic_batch() {
     builder.add("acme/secret/x", {}, base::as_bytes("hidden"));
     builder.add("acme/orders", {{"k", "v"}}, base::as_bytes("one"));
     builder.add("acme/secret/x", {}, {});
-    return builder.seal(testing::key_of(1), {acme_log(), {7, 300}, 3, 5, 1'800'000'000'000}, {});
+    return builder.seal(testing::key_of(1), {acme_log(), {7, 300}, 3, 5, 1'800'000'000'000});
 }
 
 TEST(TopicNames, RulesAreNamed) {
@@ -62,37 +62,36 @@ TEST(TopicNames, CoveringAndOverlappingAgreeWithMatching) {
 
 TEST(EventBatch, HasOneFormForEver) {
     EXPECT_EQ(base::hex_encode(two_topic_batch()),
-              "9b01018a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c0461636d650000000000000007ac02"
-              "03000000000000000580a0f1c2b134000201779014b6d676295425759605976373344b77e4aa1f6418924cb723df0148a182"
-              "adeeef87e5cfc0ac02a5381861b0ee570b476776f99efb2f5cbab70881e0e7e6647508a51cba8850f50b80d19125062d8f6e"
-              "56c7b60d7385ff388d5722dc610f2ee63eac20172315abdbad236ba40f85fb9457aeaa6a6c368d8e8c23d5bfe6782d59c9b6"
-              "7ebdfcd2439c1dbd7b1636d1f4fdf22c86bcd252041f7067bd0be755b94d0b61636d652f6f7264657273010101016b017603"
-              "6f6e652393fb96a23a9bfd1c0d61636d652f7365637265742f780200000668696464656e020000");
+              "0000000000000007ac020301000000000000000580a0f1c2b134445581c57b2d7f4f725eb009e0b54c130715d55fa6584e5b"
+              "e76f18df569f69c242b5af4e7c391c956cbbb4a2e5503ac842dff6e342e6f91117c94562f76af4090200200b61636d652f6f"
+              "72646572730101016b0176036f6e6500017067bd0be755b94d00240d61636d652f7365637265742f7800000668696464656e"
+              "020000000293fb96a23a9bfd1c");
 }
 
 TEST(EventBatch, GivesItsEventsInOrderAndIsAuthenticOnlyAsItWasSigned) {
     const base::Bytes bytes = two_topic_batch();
-    const Batch batch = *read_batch(bytes);
+    const Batch batch = *read_batch(acme_log(), bytes);
     const auto events = *read_events(batch, {{"**"}});
     ASSERT_EQ(events.size(), 3U);
     EXPECT_EQ(base::as_text(events[0].payload), "hidden");
     EXPECT_EQ(read_headers(events[1]), (EventHeaders{{"k", "v"}}));
     EXPECT_EQ(batch.previous_end(), (Position{5, 300}));
     EXPECT_TRUE(is_authentic(batch));
+    EXPECT_FALSE(is_authentic(*read_batch({testing::key_of(2).id(), "acme"}, bytes)));
     for (std::size_t i = 0; i < bytes.size(); ++i) {
         base::Bytes changed = bytes;
         changed[i] ^= 1U;
-        const auto read = read_batch(changed);
+        const auto read = read_batch(acme_log(), changed);
         EXPECT_FALSE(read && is_authentic(*read)) << i;
-        EXPECT_FALSE(read_batch(base::ByteView(bytes).first(i))) << i;
+        EXPECT_FALSE(read_batch(acme_log(), base::ByteView(bytes).first(i))) << i;
     }
 }
 
 TEST(EventBatch, AnOmittedSectionShowsOnlyWhetherItMatches) {
     const base::Bytes whole = two_topic_batch();
-    const base::Bytes bytes = filtered(*read_batch(whole), {{"acme/orders"}});
+    const base::Bytes bytes = filtered(*read_batch(acme_log(), whole), {{"acme/orders"}});
     EXPECT_EQ(base::as_text(bytes).find("secret"), std::string_view::npos);
-    const Batch batch = *read_batch(bytes);
+    const Batch batch = *read_batch(acme_log(), bytes);
     EXPECT_TRUE(is_authentic(batch));
     for (const char* pattern : {"**", "acme/**", "*/secret/**", "acme/*/x", "acme/secret/x/**"})
         EXPECT_TRUE(omits(batch, {{pattern}})) << pattern;
@@ -103,34 +102,39 @@ TEST(EventBatch, AnOmittedSectionShowsOnlyWhetherItMatches) {
 TEST(LogFrames, EachHasItsBytes) {
     const LogId log{{}, "a"};
     const Span span{{1, 2}, {1, 3}};
-    const std::vector<LogFrame> frames{OpenLogs{ReaderRole::keeper, {"a/**"}, 1},
-                                       Wake{},
-                                       ReadLog{2, log, ReadStart{ReadStart::Kind::stored, 300}},
-                                       StopRead{2},
-                                       Survey{3},
-                                       LogKept{"a", span},
-                                       Park{},
-                                       Woken{},
-                                       LogListed{log, {span}, {1, 3}, CopyState::current, true},
-                                       ListEnd{3, true},
-                                       ReadBegin{2, {1, 2}},
-                                       ReadBatch{2, {9, 9}},
-                                       ReadSkip{2, span},
-                                       ReadEnd{2, {1, 3}},
-                                       Parked{true},
-                                       LogsRefused{"no"},
-                                       LogDescribed{log, 5, {{"a/b", 1, 2, 3}}, {{{}, ReaderRole::keeper, 4}}}};
+    const std::vector<LogFrame> frames{
+        OpenLogs{ReaderRole::keeper, {"a/**"}, 1},
+        Wake{},
+        ReadLog{2, log, ReadStart{7, 300}},
+        StopRead{2},
+        Survey{3},
+        LogKept{"a", span},
+        Park{},
+        Woken{},
+        LogListed{log, {span}, {1, 3}, CopyState::current, true, 2},
+        ListEnd{3, true, {{}}},
+        ReadBegin{2, {1, 2}},
+        ReadBatch{2, {9, 9}},
+        ReadSkip{2, span},
+        ReadEnd{2, {1, 3}},
+        Parked{true},
+        LogsRefused{"no"},
+        LogDescribed{log, 5, {{"a/b", 1, 2, 3}}, {{{}, ReaderRole::keeper, 4}}, {1, 2, 3, 4}},
+        ReadTicket{2, {8}},
+        Leaving{},
+        HandedOver{}};
     ASSERT_EQ(frames.size(), std::variant_size_v<LogFrame>);
     base::Bytes bytes;
     for (const LogFrame& frame : frames)
         append_frame(bytes, frame);
     EXPECT_EQ(base::hex_encode(bytes),
               "6108010104612f2a2a0162006327020000000000000000000000000000000000000000000000000000000000000000016101"
-              "02ac026401026501036614016100000000000000010200000000000000010367006800694000000000000000000000000000"
+              "07ac026401026501036614016100000000000000010200000000000000010367006800694100000000000000000000000000"
               "0000000000000000000000000000000000000001610100000000000000010200000000000000010300000000000000010302"
-              "016a0203016b0a020000000000000001026c030209096d13020000000000000001020000000000000001036e0a0200000000"
-              "00000001036f01017003026e6f714e0000000000000000000000000000000000000000000000000000000000000000016105"
-              "0103612f620102030100000000000000000000000000000000000000000000000000000000000000000104");
+              "01026a2303010100000000000000000000000000000000000000000000000000000000000000006b0a020000000000000001"
+              "026c030209096d13020000000000000001020000000000000001036e0a020000000000000001036f01017003026e6f715200"
+              "000000000000000000000000000000000000000000000000000000000000000161050103612f620102030100000000000000"
+              "000000000000000000000000000000000000000000000000000104010203047202020873007400");
     LogFrameReader reader;
     reader.feed(bytes);
     for (const LogFrame& frame : frames)
@@ -145,49 +149,74 @@ TEST(LogFrames, AReaderCannotSendALargeOne) {
     EXPECT_FALSE(reader.next());
 }
 
-TEST(EventCursor, KnowsWhatLiesBetweenItsSpans) {
-    LogCursor log;
-    log.add({{1, 0}, {1, 5}});
-    log.add({{2, 5}, {2, 9}});
-    EXPECT_EQ(log.missed_until({1, 8}), (Span{{1, 5}, {1, 8}}));
-    EXPECT_FALSE(log.missed_until({1, 5}) || log.missed_until({2, 7}) || log.missed_until({2, 20}));
-    log.add({{1, 5}, {1, 8}});
-    EXPECT_FALSE(log.missed_until({1, 8}));
-    for (std::uint64_t epoch = 3; epoch < 30; ++epoch)
-        log.add({{epoch, 9}, {epoch, 10}});
-    EXPECT_EQ(log.done.size(), kCursorSpansMax);
-    EXPECT_EQ(log.position(), (Position{29, 10}));
+TEST(EventCursor, KeepsNoAgeAndATimeOnlyWhileItIsNew) {
+    const auto start_after = [](const Cursor& cursor) { return parse_cursor(cursor_text(cursor), "a")->start; };
+    EXPECT_EQ(start_after({"a", ReadStart::ago(5)}), ReadStart());
+    EXPECT_EQ(start_after({"a", ReadStart::at_time(5)}), ReadStart::at_time(5));
+    EXPECT_EQ(start_after({"a", ReadStart::at_time(5), {}, false}), ReadStart());
 }
 
 TEST(EventCursor, IsRefusedIfDamagedOrOfAnotherPattern) {
-    const Cursor cursor{"a/**", {ReadStart::Kind::stored, 5}, {{{{}, "a"}, {{{{}, {1, 2}}}, {1, 4}, 20'000}}}};
+    const Cursor cursor{"a/**", ReadStart::at_time(5), {{{{}, "a"}, {RunSet({{}, {1, 2}}), {1, 4}, 20}}}};
     const std::string text = cursor_text(cursor);
     EXPECT_EQ(text,
-              "cursorvufp2jkefbzpoaiemexsukqcauaqaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabmeaqaaaaaaaaaa"
-              "aaaaaaaaaaaaaaaaicaaaaaaaaaaaacbfatqaq");
+              "cursorhhi5bv4bmxcwyaiemexsukqbauaqaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabmeaqaaaaaiaaaa"
+              "aaaaaaaaicaecbi");
     EXPECT_EQ(*parse_cursor(text + "\n", "a/**"), cursor);
     EXPECT_EQ(parse_cursor(text, "b/**").error().message, "cursor: is of pattern 'a/**', not of 'b/**'");
     for (std::size_t size = 0; size < text.size(); ++size)
         EXPECT_FALSE(parse_cursor(text.substr(0, size), "a/**"));
 }
 
-TEST(EventFiles, NamesAndRecordsHaveOneForm) {
-    const SegmentName name{{{}, "a"}, {1, 2}, true, 3, 4, 5};
-    const std::string path =
-        "a/" + std::string(64, '0') +
-        "/0000000000000001-0000000000000002-0000000000000003-0000000000000004-0000000000000005.log";
-    EXPECT_EQ(segment_path(name), path);
-    EXPECT_EQ(parse_segment_path(path), name);
-    EXPECT_FALSE(parse_segment_path(path + "~"));
+TEST(EventFiles, NamesHaveOneForm) {
+    using enum SegmentName::Kind;
+    const LogId log{{}, "a"};
+    for (const auto& [name, file] :
+         {std::pair(SegmentName{open, 1, {9, 2}, 2}, "0000000000000001-9-2.open"),
+          {{sealed, 1, {9, 2}, 3, 8, 4, 5, 26, true}, "0000000000000001-9-2-3-8-4-5-1a-1.log"},
+          {{expired, 0, {9, 3}, 3, 0, 4}, "0000000000000000-9-3-4.expired"}}) {
+        const std::string path = "a/" + std::string(64, '0') + '/' + file;
+        EXPECT_EQ(segment_path(log, name), path);
+        EXPECT_EQ(parse_segment_path(path), std::pair(log, name));
+        EXPECT_FALSE(parse_segment_path(path + "~"));
+    }
+}
+
+TEST(EventFiles, ARecordHasOneFormAndBelongsToItsLog) {
+    const LogId log{{}, "a"};
     base::Bytes file;
-    append_record(file, 7, base::as_bytes("batch"));
-    EXPECT_EQ(base::hex_encode(file), "47564556fc5230080f23d9d7000000000000000500000000000000076261746368");
+    append_record(file, log, RecordKind::batch, 7, base::as_bytes("batch"));
+    EXPECT_EQ(base::hex_encode(file), "4756452a5baf3e000000050000000000076261746368");
     const std::size_t size = file.size();
-    append_record(file, 8, base::as_bytes("next"));
-    EXPECT_EQ(scan_record(base::ByteView(file).first(size - 1), file.size()).kind, ScannedRecord::Kind::partial);
-    file[size - 1] ^= 1U;
-    EXPECT_EQ(scan_record(file, file.size()).kind, ScannedRecord::Kind::damaged);
-    EXPECT_EQ(scan_record(file, file.size()).bytes, size);
+    append_record(file, log, RecordKind::ticket, 8, base::as_bytes("next"));
+    EXPECT_EQ(scan_record(log, base::ByteView(file).first(size - 1), file.size()).kind, ScannedRecord::Kind::partial);
+    EXPECT_EQ(scan_record({{}, "b"}, file, file.size()).kind, ScannedRecord::Kind::damaged);
+    for (std::size_t i = 0; i < size; ++i) {
+        file[i] ^= 1U;
+        EXPECT_EQ(scan_record(log, file, file.size()).kind, ScannedRecord::Kind::damaged) << i;
+        EXPECT_EQ(scan_record(log, file, file.size()).bytes, size) << i;
+        file[i] ^= 1U;
+    }
+}
+
+TEST(EventFiles, ALoneReadingTakes150BytesAtMost) {
+    BatchBuilder builder;
+    builder.add("acme/temp/1", {}, base::Bytes(19));
+    EXPECT_LE(
+        kRecordHeadBytes + builder.seal(testing::key_of(1), {acme_log(), {7, 100'000}, 1, 7, 1'800'000'000'000}).size(),
+        150U);
+}
+
+TEST(EventFiles, TheStateHasOneForm) {
+    const EventState state{5, 300, {{{}, {{3}, true}}}, {{{{}, "a"}, {{1, 2}, {1, 3}}}}};
+    base::Bytes bytes = encode(state);
+    EXPECT_EQ(
+        base::hex_encode(bytes),
+        "322d5b30580bd77405ac020100000000000000000000000000000000000000000000000000000000000000000000000000000003010100"
+        "000000000000000000000000000000000000000000000000000000000000000161000000000000000102000000000000000103");
+    EXPECT_EQ(*decode_event_state(bytes), state);
+    bytes.back() ^= 1U;
+    EXPECT_FALSE(decode_event_state(bytes));
 }
 
 TEST(HoldersPage, TheLargestFitsAReply) {

@@ -1,8 +1,9 @@
-// Events over NATS, for comparison; bench/events.py describes the arguments. The first one is `core` or `jetstream`.
-// The server is a process of its own: `serve FOLDER` prints its URL.
+// Events over NATS, for comparison; bench/events.py describes the arguments. The first one is `core`, `jetstream`, or
+// `synced` for JetStream with a sync after each write. The server is a process of its own: `serve FOLDER` prints its URL.
 package main
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"log"
@@ -37,7 +38,7 @@ func now() int64 {
 
 func main() {
 	number := func(index int) int { return must(strconv.Atoi(os.Args[index])) }
-	stored := os.Args[1] == "jetstream"
+	stored := os.Args[1] != "core"
 	switch os.Args[2] {
 	case "serve":
 		serve(stored, os.Args[3])
@@ -49,9 +50,15 @@ func main() {
 	time.Sleep(time.Hour)
 }
 
+func connect(url string) *nats.Conn {
+	return must(nats.Connect(url, nats.RootCAs(os.Getenv("BENCH_TLS")+"/authority.pem")))
+}
+
 func serve(stored bool, folder string) {
+	certificate := must(tls.LoadX509KeyPair(os.Getenv("BENCH_TLS")+"/server.pem", os.Getenv("BENCH_TLS")+"/server.key"))
 	instance := must(server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true,
-		JetStream: stored, StoreDir: folder}))
+		JetStream: stored, StoreDir: folder, SyncAlways: os.Args[1] == "synced",
+		TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}}}))
 	instance.Start()
 	if !instance.ReadyForConnections(10 * time.Second) {
 		log.Fatal("the server is not ready")
@@ -60,7 +67,7 @@ func serve(stored bool, folder string) {
 }
 
 func publish(stored bool, url string, count, bytes, rate int) {
-	connection := must(nats.Connect(url))
+	connection := connect(url)
 	// What may be unacknowledged is as in grapevine: 8 MiB. The server drops what exceeds 10,000 requests.
 	streams := must(connection.JetStream(nats.PublishAsyncMaxPending(min(4000, 8<<20/bytes))))
 	if stored {
@@ -86,7 +93,7 @@ func publish(stored bool, url string, count, bytes, rate int) {
 }
 
 func subscribe(stored bool, url string, count int) {
-	connection := must(nats.Connect(url))
+	connection := connect(url)
 	var delays []int64
 	received := 0
 	take := func(message *nats.Msg) {

@@ -1,5 +1,5 @@
 // Events over Zenoh's advanced publisher and subscriber, for comparison; bench/events.py describes the arguments. The
-// publisher listens on TCP, keeps all events in its cache, and blocks when a subscriber is behind.
+// publisher listens with TLS, keeps all events in its cache, and blocks when a subscriber is behind.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,11 +89,13 @@ int main(int argc, char** argv) {
     setlinebuf(stdout);
     const int publishes = strcmp(argv[1], "pub") == 0;
     count = strtoul(argv[3], NULL, 10);
-    char text[400];
+    const char* tls = getenv("BENCH_TLS");
+    char text[2000];
     snprintf(text, sizeof text,
              "{mode:'%s',%s:{endpoints:['%s']},scouting:{multicast:{enabled:false},gossip:{enabled:false}},"
-             "transport:{shared_memory:{enabled:false}}}",
-             publishes ? "peer" : "client", publishes ? "listen" : "connect", argv[2]);
+             "transport:{shared_memory:{enabled:false},link:{tls:{root_ca_certificate:'%s/authority.pem',"
+             "listen_certificate:'%s/server.pem',listen_private_key:'%s/server.key'}}}}",
+             publishes ? "peer" : "client", publishes ? "listen" : "connect", argv[2], tls, tls, tls);
     z_owned_config_t config;
     check(zc_config_from_str(&config, text));
     z_owned_session_t session;

@@ -31,8 +31,10 @@ base::Result<std::string> pub_request(const cli::Parsed& parsed) {
         if (equals == std::string::npos) return base::invalid("--header: must be NAME=VALUE");
         headers[cli::json_text(header.substr(0, equals))] = cli::json_text(header.substr(equals + 1));
     }
-    return boost::json::serialize(boost::json::object{
-        {"op", "pub"}, {"topic", parsed.positionals[0]}, {"copies", *copies}, {"headers", std::move(headers)}});
+    boost::json::object request{
+        {"op", "pub"}, {"topic", parsed.positionals[0]}, {"copies", *copies}, {"headers", std::move(headers)}};
+    if (parsed.has("--id")) request["id"] = cli::json_text(parsed.text("--id"));
+    return boost::json::serialize(request);
 }
 
 // Nothing: each line of the standard input is an event.
@@ -59,6 +61,7 @@ public:
     }
     void end_input() { has_input_ = false; }
     [[nodiscard]] std::uint64_t stored() const { return stored_; }
+    [[nodiscard]] std::uint64_t duplicates() const { return duplicates_; }
 
     // Until all is stored.
     base::Status run() {
@@ -112,6 +115,7 @@ private:
             const auto answer = io::parse_json_object("node", **line).value_or(boost::json::object());
             if (answer.contains("error")) error_ = error_in(answer);
             stored_ = std::max(stored_, number_in(answer, "stored"));
+            duplicates_ = std::max(duplicates_, number_in(answer, "duplicates"));
             moved_at_ = std::chrono::steady_clock::now();
         }
         is_closed_ = !line;
@@ -122,7 +126,7 @@ private:
     LineSplitter lines_{wire::kEventPayloadMax};
     std::string out_;
     std::size_t written_ = 0;
-    std::uint64_t added_ = 0, stored_ = 0;
+    std::uint64_t added_ = 0, stored_ = 0, duplicates_ = 0;
     std::chrono::steady_clock::time_point moved_at_ = std::chrono::steady_clock::now();
     bool has_input_ = true, is_closed_ = false;
     std::optional<base::Error> error_;
@@ -143,7 +147,12 @@ int run_pub(const cli::Parsed& parsed) {
     }
     base::Status done = publishing.run();
     if (parsed.has("--json"))
-        (void)print(cli::json_line({{"node", text_in(begun->value, "node")}, {"stored", publishing.stored()}}));
+        (void)print(cli::json_line({{"node", text_in(begun->value, "node")},
+                                    {"stored", publishing.stored()},
+                                    {"duplicates", publishing.duplicates()}}));
+    else if (publishing.duplicates() > 0)
+        cli::complain(std::to_string(publishing.duplicates()) +
+                      " events were not stored again: earlier ones had their ids");
     if (done) return 0;
     if (done.error().code == base::ErrorCode::busy)
         done.error().message += parsed.text("--copies", "0") != "0"
@@ -156,21 +165,23 @@ int run_pub(const cli::Parsed& parsed) {
 }  // namespace
 
 Command pub_command() {
-    return {
-        .name = "pub",
-        .arguments = {"TOPIC [TEXT]", 1, 2},
-        .summary = "publish events to a topic",
-        .details =
-            "Without TEXT, each line of stdin is an event. A running node writes the events to its own log, also "
-            "while it is offline. The command ends when they are on that node's disk. A topic is "
-            "TENANT/PART/..., as in acme/orders/eu. --timeout is how long nothing may be stored.",
-        .codes = "0 on disk, 1 failed or disk full, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
-        .flags = joined_flags({{"--copies", cli::Arity::one, "N", "also wait until N keepers have them on disk", "0"},
-                               {"--header", cli::Arity::many, "NAME=VALUE", "a header for each event"},
-                               {"--file", cli::Arity::one, "FILE", "one event of up to 16 MiB; - is all of stdin"},
-                               {"--json", cli::Arity::none, "", "one JSON object: node, stored"}},
-                              query_flags()),
-        .run = run_pub};
+    return {.name = "pub",
+            .arguments = {"TOPIC [TEXT]", 1, 2},
+            .summary = "publish events to a topic",
+            .details =
+                "Without TEXT, each line of stdin is an event. A running node writes the events to its own log, also "
+                "while it is offline. The command ends when they are on that node's disk. A topic is "
+                "TENANT/PART/..., as in acme/orders/eu. --timeout is how long nothing may be stored.",
+            .codes = "0 on disk, 1 failed or disk full, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
+            .flags = joined_flags({{"--copies", cli::Arity::one, "N",
+                                    "also wait until N keepers have them, and all before them, on disk", "0"},
+                                   {"--id", cli::Arity::one, "ID",
+                                    "take the event only once, so that the command can be repeated; line N gets ID:N"},
+                                   {"--header", cli::Arity::many, "NAME=VALUE", "a header for each event"},
+                                   {"--file", cli::Arity::one, "FILE", "one event of up to 16 MiB; - is all of stdin"},
+                                   {"--json", cli::Arity::none, "", "one JSON object: node, stored, duplicates"}},
+                                  query_flags()),
+            .run = run_pub};
 }
 
 }  // namespace grapevine::apps

@@ -6,7 +6,9 @@
 #include <csignal>
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <boost/json.hpp>
 
@@ -21,6 +23,7 @@
 #include "command/shared/json_rows.hpp"
 #include "command/shared/query.hpp"
 #include "io/control/json.hpp"
+#include "io/files/fd.hpp"
 #include "io/files/files.hpp"
 #include "wire/event_cursor.hpp"
 
@@ -29,21 +32,27 @@ namespace {
 
 // The node answers the end of our input with the last cursor. A second signal ends the process.
 std::atomic<int> socket_to_end{-1};
+std::atomic<bool> was_interrupted{false};
 
-void end_subscription(int /*signal*/) {
+void end_subscription(int signal) {
+    if (signal != 0) was_interrupted = true;
     const int saved = errno;
     ::shutdown(socket_to_end.load(), SHUT_WR);
     errno = saved;
 }
 
-base::Result<std::uint64_t> unix_ms_of(const std::string& from) {
-    if (const auto date = admission::parse_utc(from)) return *date * 1000;
+base::Status add_start(boost::json::object& request, const std::string& from) {
     const auto ago = base::parse_duration("--from", from, {{}, std::chrono::years(50)});
-    if (!ago || from.find_first_not_of("0123456789.") == std::string::npos)
+    if (from == "now" || from == "start")
+        request["from"] = from;
+    else if (const auto date = admission::parse_utc(from))
+        request["from_unix_ms"] = *date * 1000;
+    else if (ago && from.find_first_not_of("0123456789.") != std::string::npos)
+        request["from_ago_ms"] = base::in_ms(*ago);
+    else
         return base::invalid("--from '" + base::printable(from) +
                              "': must be start, now, how long ago (10m, 2h), or a UTC time (2027-01-15T08:00:00Z)");
-    return static_cast<std::uint64_t>(
-        std::max<std::int64_t>(0, base::in_ms(std::chrono::system_clock::now().time_since_epoch() - *ago)));
+    return {};
 }
 
 base::Result<std::string> sub_request(const cli::Parsed& parsed) {
@@ -54,14 +63,52 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
         if (!count) return tl::unexpected(count.error());
         request["count"] = *count;
     }
-    if (const std::string from = parsed.text("--from", "now"); from == "now" || from == "start") {
-        request["from"] = from;
-    } else {
-        const auto unix_ms = unix_ms_of(from);
-        if (!unix_ms) return tl::unexpected(unix_ms.error());
-        request["from_unix_ms"] = *unix_ms;
-    }
+    if (const auto added = add_start(request, parsed.text("--from", "now")); !added)
+        return tl::unexpected(added.error());
     return boost::json::serialize(request);
+}
+
+// The cursor file itself is replaced all the time, so a file beside it is locked.
+class CursorLock {
+public:
+    explicit CursorLock(const std::string& cursor) : cursor_(cursor), path_(cursor + ".lock") {}
+    ~CursorLock() {
+        if (is_held_) ::unlink(path_.c_str());
+    }
+    CursorLock(const CursorLock&) = delete;
+    CursorLock& operator=(const CursorLock&) = delete;
+
+    // The last holder may have removed the file that this process has opened.
+    base::Status take() {
+        for (struct stat opened{}; !is_held_; is_held_ = ::fstat(file_.get(), &opened) != 0 || opened.st_nlink > 0) {
+            file_ = io::Fd(::open(path_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
+            if (file_.valid() && ::flock(file_.get(), LOCK_EX | LOCK_NB) == 0) continue;
+            const std::string subject = io::file_subject("cursor file", cursor_);
+            if (errno == EWOULDBLOCK) return base::fail(subject + ": another `grapevine sub` uses it");
+            return base::fail(io::system_error(subject, "lock", errno).message);
+        }
+        return {};
+    }
+
+private:
+    std::string cursor_, path_;
+    io::Fd file_;
+    bool is_held_ = false;
+};
+
+// A publisher must not command the reader's terminal. C1 controls take two bytes in UTF-8.
+std::string without_controls(std::string_view text, std::string_view escape) {
+    const std::string valid = base::repaired_utf8(text);
+    std::string out;
+    for (std::size_t i = 0; i < valid.size(); ++i) {
+        const bool is_c1 = valid[i] == '\xc2' && static_cast<std::uint8_t>(valid[i + 1]) < 0xa0;
+        const auto byte = static_cast<std::uint8_t>(valid[is_c1 ? ++i : i]);
+        if (is_c1 || byte == 0x7f || (byte < 0x20 && byte != '\n' && byte != '\t'))
+            out.append(escape).append(base::hex_encode({&byte, 1}));
+        else
+            out += valid[i];
+    }
+    return out;
 }
 
 // Empty: there is none yet.
@@ -103,6 +150,7 @@ public:
 
 private:
     void flush() {
+        if (is_terminal_) out_ = without_controls(out_, is_json_ ? "\\u00" : "\\x");
         if (print(out_) != 0) code_ = cli::closing_code(0);
         out_.clear();
     }
@@ -138,7 +186,7 @@ private:
         flush();
         if (code_) return;
         if (line.contains("error")) code_ = cli::fail_with(error_in(line));
-        if (kind == "end") code_ = is_incomplete_ ? cli::exit_code(cli::Exit::not_ready) : 0;
+        if (kind == "end") code_ = closing_code();
         if (kind == "cursor") save(text_in(line, "cursor"));
         if (kind == "gap") is_incomplete_ = parsed_.has("--until-caught-up");
         if (kind == "gap" && !is_json_) cli::complain(gap_words(line));
@@ -149,15 +197,27 @@ private:
             cli::complain("there may be more: " + joined_words(text_in(*row, "holder"), text_in(*row, "why")));
         if (!parsed_.has("--until-caught-up")) return;
         is_incomplete_ = is_incomplete_ || number_in(line, "unreachable") > 0;
+        has_caught_up_ = true;
         end_subscription(0);
+    }
+
+    [[nodiscard]] int closing_code() const {
+        const bool is_cut_short = parsed_.has("--until-caught-up") && !has_caught_up_ && was_interrupted;
+        if (is_cut_short) cli::complain("interrupted before it had caught up");
+        return is_incomplete_ || is_cut_short ? cli::exit_code(cli::Exit::not_ready) : 0;
     }
 
     static std::string joined_words(const std::string& holder, const std::string& why) {
         return holder.empty() ? why : holder + ": " + why;
     }
 
-    // All events before it have been written.
+    // All events before it have been written. A pipe or a terminal cannot be synced.
     void save(const std::string& cursor) {
+        if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS) {
+            code_ =
+                cli::fail_with({base::ErrorCode::failed, io::system_error("standard output", "sync", errno).message});
+            return;
+        }
         const auto saved = io::write_file_atomically("cursor file", parsed_.text("--cursor"), cursor + '\n', 0600,
                                                      io::Durability::synced);
         if (!saved) code_ = cli::fail_with({base::ErrorCode::failed, saved.error().message});
@@ -165,15 +225,19 @@ private:
 
     const cli::Parsed& parsed_;
     bool is_json_;
+    bool is_terminal_ = ::isatty(STDOUT_FILENO) == 1;
     int socket_;
     std::string in_, out_;
-    bool is_incomplete_ = false;
+    bool is_incomplete_ = false, has_caught_up_ = false;
     std::optional<int> code_;
 };
 
 int run_sub(const cli::Parsed& parsed) {
     const auto request = sub_request(parsed);
     if (!request) return cli::fail_with(request.error());
+    CursorLock lock(parsed.text("--cursor"));
+    if (const auto held = parsed.has("--cursor") ? lock.take() : base::Status(); !held)
+        return cli::fail_with(held.error());
     const auto cursor = read_cursor_file(parsed);
     if (!cursor) return cli::fail_with(cursor.error());
     auto node = connect_any_mesh(parsed);
@@ -202,10 +266,12 @@ Command sub_command() {
             .details =
                 "In a pattern, * stands for one part and a last ** for the rest: 'acme/**'. Each event is printed as a "
                 "line, once, and in its publisher's order. What is gone is said on stderr. With --cursor the command "
-                "goes on where it ended before; only after kill -9 may the last events come again.",
+                "goes on where it ended before; only after kill -9 or a power cut may the last events come again. On a "
+                "terminal, control codes are escaped.",
             .codes =
-                "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap or an "
-                "unreachable holder, 4 no such node runs, 5 not granted",
+                "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was "
+                "interrupted, or a "
+                "keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
             .flags = joined_flags(
                 {{"--from", cli::Arity::one, "WHEN",
                   "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z)", "now"},

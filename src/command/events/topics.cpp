@@ -35,6 +35,17 @@ std::string awaited_words(const boost::json::object& row) {
     return (text_in(row, "holder").empty() ? "" : shown_in(row, "holder") + ": ") + shown_in(row, "why");
 }
 
+std::string shortfall_words(const boost::json::object& row) {
+    const auto number = [&](std::string_view key) { return std::to_string(number_in(row, key)); };
+    std::vector<std::string> parts;
+    if (number_in(row, "missing") > 0) parts.push_back("lacks " + number("missing"));
+    if (number_in(row, "under_copied") > number_in(row, "uncopied"))
+        parts.push_back(number("under_copied") + " with too few copies");
+    if (number_in(row, "uncopied") > 0)
+        parts.push_back(number("uncopied") + " on no keeper, the oldest for " + number("uncopied_age_s") + " s");
+    return parts.empty() ? "-" : joined(parts, "; ");
+}
+
 std::string topics_text(const boost::json::object& answer) {
     constexpr Align right = Align::right;
     TopicRows topics, holders, readers, subscriptions;
@@ -52,7 +63,8 @@ std::string topics_text(const boost::json::object& answer) {
                                {text_in(*row, "role") == "keeper" ? shown_in(*row, "name") : "itself"},
                                count_cell(*row, "first"),
                                count_cell(*row, "end"),
-                               size_cell(*row)});
+                               size_cell(*row),
+                               {shortfall_words(*row)}});
         for (const boost::json::object* row : objects_in(*log, "readers"))
             readers.push_back({tenant,
                                publisher,
@@ -73,7 +85,8 @@ std::string topics_text(const boost::json::object& answer) {
     std::string out = holders.empty() ? "no node that is here holds events\n" : "";
     add_table(out, {{"TOPIC"}, {"PUBLISHERS", right}, {"EVENTS", right}, {"SIZE", right}, {"PER SECOND", right}},
               std::move(topics));
-    add_table(out, {{"TENANT"}, {"PUBLISHER"}, {"HELD BY"}, {"FIRST", right}, {"END", right}, {"SIZE", right}},
+    add_table(out,
+              {{"TENANT"}, {"PUBLISHER"}, {"HELD BY"}, {"FIRST", right}, {"END", right}, {"SIZE", right}, {"AT RISK"}},
               std::move(holders));
     add_table(out, {{"TENANT"}, {"PUBLISHER"}, {"READ BY"}, {"AS"}, {"FROM"}, {"LAG", right}}, std::move(readers));
     add_table(out, {{"READ BY " + text_in(answer, "node")}, {"AS"}, {"LAG", right}, {"WAITING FOR"}},
@@ -95,7 +108,7 @@ base::Status add_cursor(const cli::Parsed& parsed, Reply& reply) {
     for (const boost::json::object* listed : objects_in(reply.value, "logs")) {
         const auto publisher = base::EndpointId::parse(text_in(*listed, "publisher")).value_or(base::EndpointId());
         const auto read = cursor->logs.find({publisher, text_in(*listed, "tenant")});
-        const std::uint64_t offset = read == cursor->logs.end() ? 0 : read->second.position().offset;
+        const std::uint64_t offset = read == cursor->logs.end() ? 0 : read->second.done.end().offset;
         std::uint64_t end = offset;
         for (const boost::json::object* holder : objects_in(*listed, "holders"))
             end = std::max(end, number_in(*holder, "end"));

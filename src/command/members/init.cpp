@@ -81,6 +81,7 @@ int run_init(const cli::Parsed& given) {
     parsed.values["--data-dir"] = {data_dir.string()};
     parsed.values["--type"] = {type};
     if (is_default(cli::SettingId::relays) && is_default(cli::SettingId::serve_relay)) parsed.values["--serve-relay"];
+    if (is_default(cli::SettingId::keep) && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
     const fs::path authority_file =
         parsed.text("--authority-file", (data_dir / (authority.mesh + ".authority")).string());
     DataDirDraft draft(data_dir);
@@ -113,6 +114,7 @@ int run_join_command(cli::Parsed parsed) {
 Command init_command() {
     std::vector<cli::Flag> flags = certificate_flags();
     flags.push_back({"--issuer-for", cli::Arity::one, "TIME", "how long this node may admit others", kCertificateLife});
+    flags.push_back({"--no-keep", cli::Arity::none, "", "keep no events of other nodes"});
     flags.push_back({"--authority-file", cli::Arity::one, "FILE",
                      "write the authority's secret here (default: MESH.authority in the data directory)"});
     return {.name = "init",
@@ -121,7 +123,8 @@ Command init_command() {
             .details =
                 "Makes the mesh's authority, and a node that may admit others. Unless --relay names another relay, the "
                 "node serves one, so "
-                "choose a host that the others can reach." +
+                "choose a host that the others can reach. Unless --keep or --no-keep says otherwise, it keeps the "
+                "events of all." +
                 std::string(kKeptDetails),
             .codes = "0 left as asked, 1 failed or a node lives there already, 2 usage, 5 denied",
             .flags = joined_flags(std::move(flags), node_flags_without({"--mesh", "--authority", "--token",

@@ -37,7 +37,11 @@ int run_invite(const cli::Parsed& parsed) {
                                 {"ephemeral", parsed.has("--ephemeral")},
                                 {"no_topics", parsed.has("--no-topics")}};
     add_topic_grants(parsed, request);
-    return show_reply(parsed, ask_issuer(parsed, request), token_line);
+    const int code = show_reply(parsed, ask_issuer(parsed, request), token_line);
+    if (code == 0 && parsed.has("--keep") && !parsed.has("--json"))
+        cli::complain("the token only allows it to keep events; to do so, it needs: grapevine join TOKEN --keep '" +
+                      parsed.list("--keep").front() + "'");
+    return code;
 }
 
 std::string invites_text(const boost::json::object& answer) {

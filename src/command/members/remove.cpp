@@ -218,6 +218,9 @@ int run_remove(const cli::Parsed& parsed) {
         if (const auto tokens = texts_in(answer, "open_token_ids"); !tokens.empty())
             cli::complain("tokens that are still good: " + joined(tokens) +
                           "; if its host had one: grapevine invites --withdraw ID");
+        if (flag_in(answer, "was_keeper"))
+            cli::complain(
+                "it was a keeper: events of which it had the only copy cannot be read, unless it is invited again");
         return "removed " + text_in(answer, "name") + '\n';
     });
 }

@@ -101,10 +101,10 @@ struct DialRequest {
 
 using ControlRequest =
     std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest, LogLevelRequest,
-                 DeliverRequest, PubRequest, SubRequest, TopicsRequest, ResolveRequest, CacheRequest, WhyRequest,
-                 AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest, ProduceRequest,
-                 HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest,
-                 DialledRequest, MemberRequest>;
+                 DeliverRequest, PubRequest, SubRequest, TopicsRequest, PurgeRequest, ResolveRequest, CacheRequest,
+                 WhyRequest, AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest,
+                 ProduceRequest, HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest,
+                 DialRequest, DialledRequest, MemberRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

@@ -252,6 +252,7 @@ MemberDesk::Answer MemberDesk::operator()(const RemoveMember& wanted) {
     const auto id = find(wanted.name);
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
+    answer["was_keeper"] = host_.stack().services()->topics.engine().state().keepers().contains(*id);
     // Whoever has that node may have a token, too.
     json::array tokens;
     for (const auto& [key, state] : issuing_.invitations())

@@ -71,6 +71,7 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                    [&](const PubRequest& wanted) { stream_events(client, wanted); },
                    [&](const SubRequest& wanted) { stream_events(client, wanted); },
                    [&](const TopicsRequest& wanted) { survey_topics(client, wanted); },
+                   [&](const PurgeRequest& wanted) { answer_later(client, answer_purge(host_, wanted)); },
                    [&](const ResolveRequest& wanted) { resolve(client, wanted); },
                    [&](const CacheRequest&) { server_->answer(client, encode_cache(host_)); },
                    [&](const WhyRequest& wanted) { server_->answer(client, encode_why(host_, wanted.name)); },

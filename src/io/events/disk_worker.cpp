@@ -20,21 +20,29 @@ namespace fs = std::filesystem;
 using services::topics::DiskOp;
 using services::topics::DiskResult;
 
-constexpr int kLogFolderDepth = 3;  // The root, the tenant, the publisher.
+constexpr int kLogFolderDepth = 2;  // The tenant, the publisher.
 
 base::Status log_file_error(const fs::path& path, std::string_view action, int error = errno) {
     return tl::unexpected(system_error(file_subject("event log", path), action, error));
 }
 
-base::Status list_log_files(const fs::path& root, DiskResult& result) {
-    std::error_code error;
-    for (fs::recursive_directory_iterator it(root, error), end; !error && it != end; it.increment(error))
-        if (it.depth() == 0 && !wire::parse_name("tenant", it->path().filename().string()))
-            it.disable_recursion_pending();  // Such as lost+found.
-        else if (it->is_regular_file(error))
-            result.files[it->path().lexically_relative(root).string()] = it->file_size(error);
-    const bool has_none = error == std::errc::no_such_file_or_directory && result.files.empty();
-    return !error || has_none ? base::Status() : log_file_error(root, "list", error.value());
+// What is not the folder of a tenant, such as lost+found, is left alone.
+base::Status list_log_files(const fs::path& root, const std::string& folder, int depth, DiskResult& result) {
+    std::error_code error, ignored;
+    for (fs::directory_iterator it(root / folder, error), end; !error && it != end; it.increment(error)) {
+        const std::string name = it->path().filename().string();
+        if (it->is_regular_file(ignored)) {
+            result.files[folder + name] = it->file_size(ignored);
+        } else if (depth < kLogFolderDepth && it->is_directory(ignored) &&
+                   (depth > 0 || wire::parse_name("tenant", name))) {
+            const base::Status listed = list_log_files(root, folder + name + '/', depth + 1, result);
+            if (!listed && listed.error().code == base::ErrorCode::exhausted) return listed;
+            if (!listed) result.files[folder + name + '/'] = 0;
+        }
+    }
+    return !error || error == std::errc::no_such_file_or_directory
+               ? base::Status()
+               : log_file_error(root / folder, "list", error.value());
 }
 
 base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& result) {
@@ -50,42 +58,50 @@ base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& r
     return got < 0 ? log_file_error(path, "read", error) : base::Status();
 }
 
-// Makes `folder` and those above it, up to the root.
-base::Status make_log_folders(const fs::path& folder, int depth) {
-    if (depth > 1)
-        if (auto made = make_log_folders(folder.parent_path(), depth - 1); !made) return made;
-    return ::mkdir(folder.c_str(), 0700) == 0 || errno == EEXIST ? base::Status() : log_file_error(folder, "make");
-}
-
-// A new file survives a power cut only if the folders that lead to it are synced, too.
-base::Status sync_log_folders(fs::path folder) {
-    for (int i = 0; i <= kLogFolderDepth; ++i, folder = folder.parent_path()) {
-        const Fd opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-        if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
+// Makes the root, and the folders that lead from it to `file`.
+base::Status make_log_folders(fs::path folder, const fs::path& file) {
+    for (const fs::path& part : file) {
+        if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return log_file_error(folder, "make");
+        folder /= part;
     }
     return {};
 }
 
-base::Status write_log_file(const fs::path& path, const DiskOp& op) {
+// A new file survives a power cut only if the folders that lead to it are synced, too.
+base::Status sync_log_folders(const fs::path& root, const fs::path& file) {
+    fs::path folder = root.parent_path();
+    for (const fs::path& part : root.filename() / file) {
+        const Fd opened(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+        if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
+        folder /= part;
+    }
+    return {};
+}
+
+base::Status write_log_file(const fs::path& root, const DiskOp& op) {
+    const fs::path path = root / op.path;
     const bool is_new = op.at == 0;
-    if (auto made = is_new ? make_log_folders(path.parent_path(), kLogFolderDepth) : base::Status(); !made) return made;
-    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
-    if (!file.valid() || ::lseek(file.get(), static_cast<off_t>(op.at), SEEK_SET) < 0)
-        return log_file_error(path, "open");
+    if (auto made = is_new ? make_log_folders(root, op.path) : base::Status(); !made) return made;
+    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT | O_TRUNC : 0), 0600));
+    const off_t size = file.valid() ? ::lseek(file.get(), 0, SEEK_END) : -1;
+    if (size < 0) return log_file_error(path, "open");
+    if (std::cmp_less(size, op.at))
+        return base::fail(base::ErrorCode::not_found, file_subject("event log", path) + ": is shorter than it was");
+    if (std::cmp_greater(size, op.at) && ::lseek(file.get(), static_cast<off_t>(op.at), SEEK_SET) < 0)
+        return log_file_error(path, "seek");
     if (const int error = write_fully(file.get(), base::as_text(op.data)); error != 0)
         return log_file_error(path, "write", error);
     if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
-    return is_new ? sync_log_folders(path.parent_path()) : base::Status();
+    return is_new ? sync_log_folders(root, op.path) : base::Status();
 }
 
-base::Status seal_log_file(const fs::path& path, const fs::path& to, std::uint64_t size) {
-    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
-    if (!file.valid()) return log_file_error(path, "open");
-    if (size > 0 && ::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
-    if (::rename(path.c_str(), to.c_str()) != 0) return log_file_error(path, "rename");
-    // The file has its new name, and what lies beyond `size` is never read.
-    [[maybe_unused]] const int cut = ::ftruncate(file.get(), static_cast<off_t>(size));
-    return {};
+// After a crash of the process alone, a file may be whole and yet not on the disk.
+base::Status rename_log_file(const fs::path& root, const DiskOp& op) {
+    const fs::path path = root / op.path;
+    if (const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC)); file.valid()) ::fdatasync(file.get());
+    if (fs::path(op.to).parent_path() != fs::path(op.path).parent_path())
+        if (auto made = make_log_folders(root, op.to); !made) return made;
+    return ::rename(path.c_str(), (root / op.to).c_str()) == 0 ? base::Status() : log_file_error(path, "rename");
 }
 
 base::Status remove_log_file(const fs::path& path) {
@@ -100,10 +116,10 @@ DiskResult execute(const fs::path& root, const DiskOp& op) {
     DiskResult result{op.number};
     base::Status done;
     switch (op.kind) {
-        case DiskOp::Kind::list: done = list_log_files(root, result); break;
+        case DiskOp::Kind::list: done = list_log_files(root, "", 0, result); break;
         case DiskOp::Kind::read: done = read_log_file(root / op.path, op, result); break;
-        case DiskOp::Kind::write: done = write_log_file(root / op.path, op); break;
-        case DiskOp::Kind::seal: done = seal_log_file(root / op.path, root / op.to, op.size); break;
+        case DiskOp::Kind::write: done = write_log_file(root, op); break;
+        case DiskOp::Kind::rename: done = rename_log_file(root, op); break;
         case DiskOp::Kind::remove: done = remove_log_file(root / op.path); break;
     }
     if (!done) result.error = done.error();

@@ -93,6 +93,8 @@ void EventClients::serve(Id id, Client& client) {
 }
 
 void EventClients::publish(Id id, Client& client, const PubRequest& request) {
+    wire::EventHeaders headers = request.headers;
+    if (!request.id.empty()) headers.emplace_back(wire::kEventIdHeader, request.id);
     while (!client.awaits_room && !client.error) {
         const auto frame = peek_client_frame(client.in.view());
         if (!frame) client.error = frame.error();
@@ -102,10 +104,14 @@ void EventClients::publish(Id id, Client& client, const PubRequest& request) {
             if (!status && !same.error) same.error = status.error();
             ++same.answered;
         });
-        const auto position =
-            host_.events().publish(request.topic, request.headers, **frame, request.copies, stored, id);
+        if (!request.id.empty())
+            headers.back().second =
+                request.id + (client.accepted == 0 ? "" : ':' + std::to_string(client.accepted + 1));
+        const std::uint64_t duplicates = host_.events().engine().counters().duplicates;
+        const auto position = host_.events().publish(request.topic, headers, **frame, request.copies, stored, id);
         if (position) {
             ++client.accepted;
+            client.duplicates += host_.events().engine().counters().duplicates - duplicates;
             client.in.consume(kClientFrameHeadBytes + (*frame)->size());
         } else if (position.error().code == base::ErrorCode::busy) {
             client.awaits_room = true;
@@ -117,7 +123,8 @@ void EventClients::publish(Id id, Client& client, const PubRequest& request) {
     client.has_ended = client.has_ended || client.error;
     client.is_over = client.has_ended && !client.awaits_room && client.answered == client.accepted;
     if ((client.out.empty() || client.is_over) && std::exchange(client.told, client.stored) != client.stored)
-        say(client, R"({"stored":)" + std::to_string(client.stored) + "}");
+        say(client, R"({"stored":)" + std::to_string(client.stored) +
+                        (client.duplicates == 0 ? "" : R"(,"duplicates":)" + std::to_string(client.duplicates)) + "}");
     if (client.is_over && client.error) say(client, encode_control_error(*client.error));
     // Nobody is left to hear of keepers that may never come.
     if ((client.has_ended || client.awaits_room) && !client.is_over)
@@ -130,7 +137,6 @@ void EventClients::subscribe(Id id, Client& client, const SubRequest& request) {
         client.is_over = true;
     };
     base::Result<wire::Cursor> cursor = wire::Cursor{request.pattern, request.start, {}};
-    if (request.start.kind == wire::ReadStart::Kind::stored) cursor->start.ms = host_.events().unix_ms();
     if (request.has_cursor) {
         const auto frame = peek_client_frame(client.in.view());
         if (!frame) return fail(frame.error());

@@ -56,7 +56,7 @@ private:
         bool has_ended = false;   // Its input, or our interest in it.
         bool is_over = false;     // It is closed when `out` is written.
 
-        std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0;  // Events of a publisher.
+        std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0, duplicates = 0;  // Events of a publisher.
         bool awaits_room = false;
         std::optional<base::Error> error{};
 

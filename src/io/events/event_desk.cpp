@@ -25,10 +25,6 @@ const topics::Engine& EventDesk::engine() const {
     return service().engine();
 }
 
-std::uint64_t EventDesk::unix_ms() const {
-    return service().unix_ms();
-}
-
 void EventDesk::execute_now(const topics::DiskOp& op) {
     service().on_disk(execute(root_, op), host_.now());
 }

@@ -51,7 +51,6 @@ public:
     void unsubscribe(topics::SubscriptionId id);
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     [[nodiscard]] const topics::Engine& engine() const;
-    [[nodiscard]] std::uint64_t unix_ms() const;
 
 private:
     [[nodiscard]] services::Topics& service() const;

@@ -60,7 +60,55 @@ wire::Patterns listable(const Host& host) {
     return patterns.empty() ? wire::Patterns{"**"} : wire::Patterns(patterns.begin(), patterns.end());
 }
 
+// A name ends with the start of the id, and a node that is away may have no other.
+base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const std::string& role,
+                                      std::string_view name) {
+    constexpr std::size_t kDigitsMin = 6;
+    const std::string_view digits = name.substr(name.rfind('.') + 1);
+    const std::string subject = role + " '" + base::printable(name) + "': ";
+    if (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string_view::npos)
+        return base::invalid(subject + "must be a whole name, or six or more digits of an id");
+    const auto fits = [&](const base::EndpointId& id) { return id.hex().starts_with(digits); };
+    const auto count = std::ranges::count_if(nodes, fits);
+    if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
+    if (count > 1) return base::invalid(subject + "fits several; give more digits of its id");
+    return *std::ranges::find_if(nodes, fits);
+}
+
+base::Result<json::object> purge(Host& host, const PurgeRequest& request) {
+    services::Topics& service = host.stack().services()->topics;
+    std::set<base::EndpointId> nodes;
+    if (!request.keeper.empty()) {
+        for (const auto& [id, keeper] : service.engine().state().keepers())
+            nodes.insert(id);
+        const auto keeper = one_of(nodes, "keeper", request.keeper);
+        if (!keeper) return tl::unexpected(keeper.error());
+        if (host.stack().node().is_member(*keeper)) return base::fail("keeper " + keeper->short_hex() + ": is running");
+        service.forget_keeper(*keeper, host.now());
+        return json::object{{"keeper", keeper->hex()}};
+    }
+    topics::Purge what{request.tenant};
+    if (!request.publisher.empty()) {
+        for (const auto& [id, log] : service.engine().store().logs())
+            nodes.insert(id.publisher);
+        const auto publisher = one_of(nodes, "publisher", request.publisher);
+        if (!publisher) return tl::unexpected(publisher.error());
+        what.publisher = *publisher;
+    }
+    const auto events = service.purge(what, host.now());
+    if (!events) return tl::unexpected(events.error());
+    return json::object{{"events", *events}};
+}
+
 }  // namespace
+
+std::string answer_purge(Host& host, const PurgeRequest& request) {
+    auto answer = purge(host, request);
+    if (!answer) return encode_control_error(answer.error());
+    (*answer)["ok"] = true;
+    (*answer)["node"] = host.stack().node().own_name();
+    return json::serialize(*answer);
+}
 
 json::object json_of(const Host& host, const topics::Item& item) {
     return std::visit(base::Overloaded{[](const topics::Event& event) { return event_object(event); },
@@ -94,8 +142,7 @@ json::array json_of(const Host& host, const std::vector<topics::Awaited>& awaite
 
 TopicSurvey::TopicSurvey(Host& host, const TopicsRequest& request, std::function<void(const std::string&)> done)
     : host_(host), is_tail_(request.tail_ms > 0), done_(std::move(done)) {
-    const wire::ReadStart since{wire::ReadStart::Kind::stored,
-                                host.events().unix_ms() - std::min(host.events().unix_ms(), request.tail_ms)};
+    const wire::ReadStart since = wire::ReadStart::ago(request.tail_ms);
     const auto role = is_tail_ ? wire::ReaderRole::subscriber : wire::ReaderRole::inspector;
     for (const std::string& pattern : request.pattern.empty() ? listable(host) : wire::Patterns{request.pattern}) {
         const auto id =
@@ -142,6 +189,7 @@ void TopicSurvey::add(topics::Description& description) {
     Held& held = found.holders[description.holder];
     held.listed = std::move(description.listed);
     held.bytes = description.described.bytes;
+    held.shortfall = description.described.shortfall;
     for (const wire::ReaderLag& reader : description.described.readers) {
         std::uint64_t& lag = held.lags[{reader.reader, reader.role}];
         lag = std::max(lag, reader.events);
@@ -182,7 +230,11 @@ json::object TopicSurvey::log_row(const wire::LogId& log, const Found& found) co
                          {"role", id == log.publisher ? "publisher" : "keeper"},
                          {"first", held.listed.spans.empty() ? end : held.listed.spans.front().from.offset},
                          {"end", end},
-                         {"bytes", held.bytes}});
+                         {"bytes", held.bytes},
+                         {"missing", held.shortfall.missing},
+                         {"under_copied", held.shortfall.under_copied},
+                         {"uncopied", held.shortfall.uncopied},
+                         {"uncopied_age_s", held.shortfall.uncopied_age_s}});
         for (const auto& [reader, lag] : held.lags)
             readers.push_back(
                 json::object{{"name", name_anywhere(host_, reader.first)},

@@ -20,6 +20,9 @@ namespace grapevine::io {
 boost::json::object json_of(const Host& host, const topics::Item& item);
 boost::json::array json_of(const Host& host, const std::vector<topics::Awaited>& awaited);
 
+// Carries it out. Returns the answer, or the error.
+std::string answer_purge(Host& host, const PurgeRequest& request);
+
 // Asks all holders for their topics, or for their newest events, and answers when they have or kLimit has passed.
 class TopicSurvey {
 public:
@@ -38,6 +41,7 @@ private:
     struct Held {
         wire::LogListed listed;
         std::uint64_t bytes = 0;
+        wire::Shortfall shortfall;
         std::map<std::pair<base::EndpointId, wire::ReaderRole>, std::uint64_t> lags;
     };
     struct Found {  // Of one log.

@@ -190,6 +190,12 @@ base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional
     return taken;
 }
 
+void Admission::on_removal(std::function<void(const base::EndpointId&)> listener) {
+    on_record([listener = std::move(listener)](const wire::SignedRecord& record) {
+        if (const auto* removal = std::get_if<wire::Removal>(&record.value.content)) listener(removal->node);
+    });
+}
+
 void Admission::on_record_taken(base::ByteView envelope) {
     const auto record = wire::read_record(envelope);
     for (const auto& listener : record_listeners_)

@@ -74,6 +74,7 @@ public:
     }
     [[nodiscard]] const base::Bytes& own_ticket() const override { return state_.own_ticket(); }
     void on_change(std::function<void()> listener) override { listeners_.push_back(std::move(listener)); }
+    void on_removal(std::function<void(const base::EndpointId&)> listener) override;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override { return state_.is_member(peer); }
     [[nodiscard]] bool is_guest(const base::EndpointId& peer) const override { return state_.is_guest(peer); }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const override {

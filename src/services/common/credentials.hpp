@@ -24,6 +24,8 @@ public:
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     // `listener` is called after either has changed, or a peering.
     virtual void on_change(std::function<void()> listener) = 0;
+    // `listener` is told of each member that an issuer has removed, also if it is away.
+    virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     // A member, or an admitted visitor from another mesh.

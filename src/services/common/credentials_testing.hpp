@@ -11,6 +11,7 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority() const override { return std::nullopt; }
     [[nodiscard]] const base::Bytes& own_ticket() const override { return none_; }
     void on_change(std::function<void()>) override {}
+    void on_removal(std::function<void(const base::EndpointId&)>) override {}
     [[nodiscard]] bool is_member(const base::EndpointId&) const override { return true; }
     [[nodiscard]] bool is_guest(const base::EndpointId&) const override { return true; }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId&) const override { return {}; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hashes.hpp"
+#include "wire/event_cursor.hpp"
 
 namespace grapevine::services::topics {
 
@@ -21,6 +22,7 @@ void Checker::on_published(const wire::LogId& log, wire::Position position, cons
                            base::ByteView payload) {
     auto& published = logs_[log];
     const bool is_behind = !published.empty() && position.epoch < published.rbegin()->first.epoch;
+    if (!published.empty() && position.offset <= published.rbegin()->first.offset) forked_.insert(log.publisher);
     if (!published
              .try_emplace(position, Published{topic, base::checksum(payload), count_++, false, is_behind, is_behind})
              .second)
@@ -32,7 +34,17 @@ void Checker::on_acknowledged(const wire::LogId& log, wire::Position position) {
     ++acknowledged;
 }
 
+// More than a cursor tells apart.
+bool Checker::many_epochs(const wire::LogId& log) {
+    std::set<std::uint64_t> epochs;
+    for (const auto& [position, event] : logs_[log])
+        epochs.insert(position.epoch);
+    return 2 * epochs.size() > wire::kCursorRunsMax ||
+           std::ranges::any_of(subscribers_, [](const Subscriber& one) { return one.first > 0; });
+}
+
 void Checker::on_amnesia(const base::EndpointId& publisher) {
+    forked_.insert(publisher);
     for (auto& [log, published] : logs_)
         for (auto& [position, event] : published)
             event.may_be_forgotten = event.may_be_forgotten || log.publisher == publisher;
@@ -63,9 +75,17 @@ void Checker::on_event(std::size_t subscriber, const wire::LogId& log, wire::Pos
         return find(subscriber, log, position, "not what was published");
     if (!wire::covers(subscribers_[subscriber].pattern, topic)) return find(subscriber, log, position, "not asked for");
     std::vector<wire::Position>& received = subscribers_[subscriber].logs[log].events;
-    if (std::ranges::binary_search(received, position)) return find(subscriber, log, position, "duplicate");
-    if (!received.empty() && position < received.back()) return find(subscriber, log, position, "out of order");
+    const bool has_forked = forked_.contains(log.publisher);
+    if (std::ranges::binary_search(received, position))
+        return has_forked && many_epochs(log) ? void() : find(subscriber, log, position, "duplicate");
+    if (!received.empty() && position < received.back()) {
+        const bool was_announced = subscribers_[subscriber].logs[log].accounts_for(position) ||
+                                   position < subscribers_[subscriber].logs[log].first;
+        if (!has_forked && !was_announced) find(subscriber, log, position, "out of order");
+        return (void)received.insert(std::ranges::upper_bound(received, position), position);
+    }
     check_passed(subscriber, log, {received.empty() ? wire::Position() : received.back(), position}, is_reachable);
+    if (received.empty()) subscribers_[subscriber].logs[log].first = position;
     received.push_back(position);
 }
 
@@ -74,10 +94,31 @@ void Checker::on_gap(std::size_t subscriber, const wire::LogId& log, wire::Span 
     ++gaps;
     Received& received = subscribers_[subscriber].logs[log];
     const auto inside = std::ranges::lower_bound(received.events, span.from);
-    if (inside != received.events.end() && *inside < span.to)
+    const bool may_reread = forked_.contains(log.publisher) && many_epochs(log);
+    if (inside != received.events.end() && *inside < span.to && !may_reread)
         find(subscriber, log, *inside, "a gap over a received event");
     if (inside == received.events.end()) check_passed(subscriber, log, span, is_reachable);
     received.gaps.push_back(span);
+}
+
+// A gap excuses only what nobody holds. What had expired before the first event of a log needs none.
+bool Checker::is_owed(Subscriber& subscriber, const wire::LogId& log, wire::Position position, const Published& event,
+                      const IsHeld& is_held) {
+    const Received& received = subscriber.logs[log];
+    if (std::ranges::binary_search(received.events, position)) return false;
+    // docs/topics.md, limits: a second restore may take the marker of the first one before a reader has seen it.
+    const auto is_older_but_higher = [&](const auto& other) {
+        return other.first > position && other.second.number < subscriber.first;
+    };
+    if (event.may_be_forgotten && std::ranges::any_of(logs_.at(log), is_older_but_higher)) return false;
+    if (is_held(log, position)) return true;
+    const bool is_before_start =
+        event.number < subscriber.caught_up_at && (received.events.empty() || position < received.first);
+    return !event.may_be_forgotten && !is_before_start && !received.accounts_for(position);
+}
+
+void Checker::on_caught_up(std::size_t subscriber) {
+    subscribers_[subscriber].caught_up_at = std::min(subscribers_[subscriber].caught_up_at, count_);
 }
 
 void Checker::check_complete(const IsHeld& is_held) {
@@ -87,10 +128,10 @@ void Checker::check_complete(const IsHeld& is_held) {
             const auto lost = std::ranges::find_if(published, [&, &id = log](const auto& entry) {
                 const auto& [position, event] = entry;
                 return event.is_acknowledged && event.number >= subscriber.first &&
-                       wire::covers(subscriber.pattern, event.topic) && !subscriber.logs[id].accounts_for(position) &&
-                       (!event.may_be_forgotten || is_held(id, position));
+                       wire::covers(subscriber.pattern, event.topic) &&
+                       is_owed(subscriber, id, position, event, is_held);
             });
-            if (lost != published.end()) find(index, log, lost->first, "lost without a gap");
+            if (lost != published.end()) find(index, log, lost->first, "lost");
         }
     }
 }

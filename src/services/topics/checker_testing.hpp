@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,12 +28,12 @@ public:
 
     // Of events from the `first`-th that is published. Those before may come, too.
     std::size_t add_subscriber(std::string pattern, std::size_t first);
-    void set_first(std::size_t subscriber, std::size_t first) { subscribers_[subscriber].first = first; }
+    void on_caught_up(std::size_t subscriber);
     // `is_reachable` is of the holders that the subscriber could have asked.
     void on_event(std::size_t subscriber, const wire::LogId& log, wire::Position position, std::string_view topic,
                   base::ByteView payload, const IsHeld& is_reachable);
     void on_gap(std::size_t subscriber, const wire::LogId& log, wire::Span span, const IsHeld& is_reachable);
-    // When all is quiet: each acknowledged event was received, or lies in a gap.
+    // When all is quiet: each acknowledged event was received, or nobody holds it and it lies in a gap.
     void check_complete(const IsHeld& is_held);
 
     std::vector<std::string> findings;
@@ -49,19 +50,25 @@ private:
     struct Received {
         std::vector<wire::Position> events;
         std::vector<wire::Span> gaps;
+        wire::Position first;  // That came.
         [[nodiscard]] bool accounts_for(wire::Position position) const;
     };
     struct Subscriber {
         std::string pattern;
         std::size_t first = 0;
         std::map<wire::LogId, Received> logs{};
+        std::size_t caught_up_at = SIZE_MAX;  // So many events were published by then.
     };
 
     void find(std::size_t subscriber, const wire::LogId& log, wire::Position position, const std::string& what);
+    [[nodiscard]] bool many_epochs(const wire::LogId& log);
+    [[nodiscard]] bool is_owed(Subscriber& subscriber, const wire::LogId& log, wire::Position position,
+                               const Published& event, const IsHeld& is_held);
     void check_passed(std::size_t subscriber, const wire::LogId& log, wire::Span span, const IsHeld& is_reachable);
 
     std::map<wire::LogId, std::map<wire::Position, Published>> logs_;
     std::size_t count_ = 0;
+    std::set<base::EndpointId> forked_;
     std::vector<Subscriber> subscribers_;
 };
 

@@ -7,22 +7,6 @@
 
 namespace grapevine::services::topics {
 
-namespace {
-
-constexpr std::uint64_t kDayMs = 86'400'000;
-
-base::Status check_start(const wire::Cursor& cursor, std::uint64_t unix_ms) {
-    const auto is_later = [&](const auto& entry) { return entry.second.listed_day > unix_ms / kDayMs + 1; };
-    if (std::ranges::any_of(cursor.logs, is_later) ||
-        (cursor.start.kind == wire::ReadStart::Kind::stored && cursor.start.ms > unix_ms + kDayMs))
-        return base::invalid("cursor: it is from the future, by this machine's clock");
-    if (cursor.start.kind == wire::ReadStart::Kind::published && cursor.start.ms > unix_ms && cursor.logs.empty())
-        return base::invalid("start: that time is in the future");
-    return {};
-}
-
-}  // namespace
-
 base::Status check(const Config& config) {
     if (config.keep.size() > wire::kPatternsMax) return base::invalid("keep: at most 16 patterns");
     for (const std::string& pattern : config.keep)
@@ -48,14 +32,17 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       rng_(rng),
       self_(key.id()),
       links_(port, self_, holder_),
-      store_(
-          config_, port, self_, counters_, [this](DiskOp op) { return submit(std::move(op)); },
-          [this](Log& log, Store::Change change) { on_changed(log, change); }),
-      publisher_(config_, port, store_, key, rng, counters_),
+      state_(
+          port, rng, [this](DiskOp op) { return submit(std::move(op)); }, [this] { return store_.written_spans(); }),
+      store_({config_, port, state_, counters_, *this}, self_, [this](DiskOp op) { return submit(std::move(op)); }),
+      publisher_({config_, port, store_, state_, key, rng, counters_},
+                 [this](DiskOp op) { return submit(std::move(op)); }),
       holder_(
-          {config_, port, links_, store_, publisher_, counters_}, self_,
-          [this](DiskOp op) { return submit(std::move(op)); }, [this](const auto& holder) { on_wake(holder); }),
-      keeper_(port, store_, holder_, counters_) {
+          {config_, port, links_, store_, state_, publisher_, counters_}, self_,
+          [this](DiskOp op) { return submit(std::move(op)); }, *this),
+      keeper_(port, store_, holder_, counters_),
+      watch_(port, store_, publisher_, [this] { return away_keepers(config_.keep); }),
+      hand_over_({config_, port, state_, publisher_, holder_, counters_}) {
     for (const std::string& pattern : config_.keep)
         holdings_.keeps.add(wire::tenant_of(pattern));
 }
@@ -72,6 +59,7 @@ std::uint64_t Engine::submit(DiskOp op) {
 
 // Logs in memory are open at once.
 void Engine::start() {
+    hand_over_.on_start();
     store_.load();
     run_memory_ops();
 }
@@ -83,13 +71,15 @@ void Engine::run_memory_ops() {
 
 void Engine::on_disk(DiskResult result) {
     ops_.erase(result.number);
-    if (!store_.on_disk(result)) holder_.on_disk(result);
+    if (!store_.on_disk(result) && !state_.on_disk(result) && !publisher_.on_disk(result)) holder_.on_disk(result);
     if (store_.loaded() && !std::exchange(is_loaded_, true)) on_loaded();
 }
 
 void Engine::on_loaded() {
+    publisher_.load();
     for (const auto& [id, log] : store_.logs())
-        if (id.publisher == self_) holdings_.publishes.add(id.tenant);
+        id.publisher == self_ ? holdings_.publishes.add(id.tenant) : watch_.on_copy_changed(log);
+    if (!holdings_.all().empty()) watch_.look_soon();
     update_holdings();
     if (config_.keep.empty() || is_draining_) return;
     keeping_.emplace(parts(), keeper_, wire::ReaderRole::keeper, config_.keep, keeper_.cursor(self_));
@@ -100,24 +90,110 @@ void Engine::update_holdings() {
     if (!holdings_.all().empty()) set_holder({self_, holdings_});
 }
 
-void Engine::on_changed(Log& log, Store::Change change) {
-    publisher_.on_changed(log, change);
-    if (change == Store::Change::appended) {
-        const bool is_new_epoch =
-            log.segments.size() < 2 || std::prev(log.segments.end(), 2)->first.epoch != log.end().epoch;
-        const bool begins_it = is_new_epoch && log.tail.back().at == 0;
-        holder_.on_changed(log.id, begins_it ? Holder::Urgency::now : Holder::Urgency::lazy);
-        if (log.id.publisher != self_ || holdings_.publishes.may_contain(log.id.tenant)) return;
-        holdings_.publishes.add(log.id.tenant);
-        return update_holdings();
+void Engine::on_appended(const Log& log) {
+    const wire::Run& batch = log.tail.back().run;
+    const bool is_in_order = batch.to == log.end;
+    holder_.on_changed(
+        log.id, is_in_order && batch.previous_epoch == batch.from.epoch ? Holder::Urgency::lazy : Holder::Urgency::now);
+    if (log.id.publisher != self_) {
+        const Extent* before = log.extent_after({batch.previous_epoch, batch.from.offset - 1});
+        if (batch.previous_epoch != 0 && (before == nullptr || before->from >= batch.previous_end()))
+            watch_.on_copy_changed(log);
+        return;
     }
+    if (holder_.is_waking()) hand_over_.on_news();
+    if (publisher_.copies(log.id)->wanted() > 0) watch_.look_soon();
+    if (holdings_.publishes.may_contain(log.id.tenant)) return;
+    holdings_.publishes.add(log.id.tenant);
+    hand_over_.on_news();
+    update_holdings();
+}
+
+void Engine::on_changed(Log& log, Store::Change change) {
+    using enum Store::Change;
+    publisher_.on_changed(log, change);
+    if (change == appended) return on_appended(log);
+    if (change == revised) holder_.on_changed(log.id, Holder::Urgency::now);
+    if ((change == written || change == failed) && log.id.publisher == self_ && publisher_.uses_ids(log.id))
+        holder_.on_changed(log.id, Holder::Urgency::lazy);
+    if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
     if (!keeping_) return;
-    if (change == Store::Change::written && log.id.publisher != self_) keeping_->tell_kept(log.id);
-    if (keeper_.has_stopped() || change == Store::Change::failed) keeping_->on_room();
+    if (keeper_.has_stopped() || change == failed) keeping_->on_room();
+    if (log.id.publisher == self_ || change == failed) return;
+    if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
+    if (change == revised) watch_.on_copy_changed(log);
+    if (change == written || change == revised || change == cleared) keeping_->tell_kept(log.id);
+}
+
+wire::Position Engine::awaited_from(const Log& log) const {
+    if (log.id.publisher != self_) return wire::kBeyondAll;
+    const Copies* copies = publisher_.copies(log.id);
+    return copies != nullptr ? copies->awaited_from() : Copies(log, state_).awaited_from();
+}
+
+// While another holder has events of a log, its tombstone keeps them from being copied again.
+void Engine::forget_expired_logs() {
+    if (store_.expired_logs() <= expired_logs_max_ || !is_loaded_ || (keeping_ && !keeping_->is_settled())) return;
+    store_.forget_expired(kDormantLogsMax,
+                          [&](const wire::LogId& log) { return !keeping_ || !keeping_->is_offered(log); });
+    expired_logs_max_ = std::max(kDormantLogsMax, store_.expired_logs()) + kDormantLogsMax / 16;
+}
+
+base::Result<std::uint64_t> Engine::purge(const Purge& what) {
+    if (!store_.loaded()) return tl::unexpected(store_.loaded().error());
+    publisher_.run();
+    std::vector<wire::LogId> logs;
+    for (const auto& [id, log] : store_.logs())
+        if ((what.tenant.empty() || id.tenant == what.tenant) && what.publisher.value_or(id.publisher) == id.publisher)
+            logs.push_back(id);
+    if (logs.empty())
+        return base::fail(base::ErrorCode::not_found,
+                          "this node has no log" + (what.tenant.empty() ? "" : " of tenant '" + what.tenant + "'") +
+                              (what.publisher ? " by publisher " + what.publisher->short_hex() : ""));
+    std::uint64_t events = 0;
+    for (const wire::LogId& id : logs) {
+        Log& log = *store_.find(id);
+        events += log.events_from({});
+        log.purge_until = log.end;
+        store_.purge(log);
+    }
+    return events;
+}
+
+void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
+    if (id == self_ || !state_.set_keeper(id, keeper)) return;
+    if (keeper.keeps.empty()) publisher_.forget_keeper(id);
+    if (!holdings_.all().empty()) watch_.look_soon();
+    each(*this, [](Subscription& subscription) { subscription.on_keepers_changed(); });
+}
+
+bool Engine::forget_keeper(const base::EndpointId& id) {
+    const bool was_known = state_.keepers().contains(id);
+    set_keeper(id, {});
+    return was_known;
+}
+
+// A keeper of the own mesh is known by its digest.
+void Engine::on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) {
+    if (port_.is_member(keeper) || state_.keepers().contains(keeper)) return;
+    wire::KnownKeeper known{{}, true};
+    for (const std::string& pattern : patterns)
+        known.keeps.add(wire::tenant_of(pattern));
+    set_keeper(keeper, known);
+}
+
+std::vector<base::EndpointId> Engine::away_keepers(const wire::Patterns& patterns) const {
+    std::vector<base::EndpointId> away;
+    for (const auto& [id, keeper] : state_.keepers())
+        if (!keeper.is_remote && !port_.is_member(id) && keeper.keeps.may_match(patterns)) away.push_back(id);
+    return away;
 }
 
 void Engine::drain() {
-    is_draining_ = true;
+    if (std::exchange(is_draining_, true)) return;
+    publisher_.run();
+    hand_over_.begin();
+    if (!store_.logs().empty()) state_.save();
     if (keeping_) keeping_->sources().close_all();
     keeping_.reset();
 }
@@ -127,6 +203,7 @@ void Engine::stop() {
     publisher_.run();
     store_.run();
     store_.seal_all();
+    hand_over_.end();
     publisher_.abandon({base::ErrorCode::failed, "the node has stopped before the event was known to be safe"});
 }
 
@@ -138,7 +215,8 @@ base::Result<wire::Position> Engine::publish(std::string_view topic, const wire:
 
 base::Result<SubscriptionId> Engine::subscribe(wire::Cursor cursor, wire::ReaderRole role) {
     if (const auto valid = wire::check_pattern(cursor.pattern); !valid) return tl::unexpected(valid.error());
-    if (const auto valid = check_start(cursor, port_.unix_ms()); !valid) return tl::unexpected(valid.error());
+    if (!cursor.start.is_by_age() && cursor.start.published_before_ms > port_.unix_ms() && cursor.logs.empty())
+        return base::invalid("start: that time is in the future");
     if (!store_.loaded() && store_.loaded().error().code != base::ErrorCode::busy)
         return tl::unexpected(store_.loaded().error());
     if (subscribers_.size() >= kSubscriptionsMax)
@@ -189,15 +267,23 @@ wire::Patterns Engine::wanted() const {
 }
 
 void Engine::set_holder(const HolderInfo& holder) {
+    if (holder.id != self_) hand_over_.on_member();
+    if (!holder.is_remote) set_keeper(holder.id, {holder.holdings.keeps});
+    if (holder.holdings.all().empty() && !holder.is_seed) return remove_holder(holder.id);
     if (std::exchange(holders_[holder.id], holder) == holder) return;
     each(*this, [&](Subscription& subscription) { subscription.sources().set(holder); });
 }
 
 void Engine::remove_holder(const base::EndpointId& id) {
+    if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
     if (holders_.erase(id) > 0) each(*this, [&](Subscription& subscription) { subscription.sources().remove(id); });
 }
 
 void Engine::set_searching(bool is_searching) {
+    if (!is_searching && !std::exchange(has_searched_, true)) {
+        hand_over_.on_joined();
+        store_.review_expiry();
+    }
     if (is_searching == searching_since_.has_value()) return;
     searching_since_ = is_searching ? std::optional(port_.now()) : std::nullopt;
     each(*this, [&](Subscription& subscription) { subscription.set_searching(searching_since_); });
@@ -221,6 +307,7 @@ void Engine::run() {
         each(*this, [](Subscription& subscription) {
             if (subscription.has_work()) subscription.run();
         });
+    forget_expired_logs();
     holder_.run();
     links_.flush();
     store_.run();
@@ -229,12 +316,15 @@ void Engine::run() {
 
 void Engine::on_deadline() {
     store_.on_deadline();
+    forget_expired_logs();
     holder_.on_deadline();
+    watch_.on_deadline();
     each(*this, [](Subscription& subscription) { subscription.on_deadline(); });
 }
 
 std::optional<base::TimePoint> Engine::next_deadline() const {
-    auto deadline = base::earliest(store_.next_deadline(), holder_.next_deadline());
+    auto deadline = base::earliest(base::earliest(store_.next_deadline(), holder_.next_deadline()),
+                                   base::earliest(watch_.next_deadline(), hand_over_.next_deadline()));
     each(*this, [&](const Subscription& one) { deadline = base::earliest(deadline, one.next_deadline()); });
     return deadline;
 }

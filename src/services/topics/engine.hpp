@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "services/topics/copy_watch.hpp"
+#include "services/topics/hand_over.hpp"
 #include "services/topics/holder.hpp"
 #include "services/topics/inbox.hpp"
 #include "services/topics/keeper.hpp"
@@ -31,7 +33,13 @@ struct SubscriptionStatus {
     std::vector<Awaited> awaited;
 };
 
-class Engine {
+// What to delete on this node. Without a tenant or a publisher, it is all of the other.
+struct Purge {
+    std::string tenant{};
+    std::optional<base::EndpointId> publisher{};
+};
+
+class Engine final : private Store::Listener, private Holder::Listener {
 public:
     // The references outlive this. `config` has passed check().
     Engine(Config config, Port& port, const base::SecretKey& key, base::Rng& rng);
@@ -39,9 +47,11 @@ public:
     Engine& operator=(const Engine&) = delete;
 
     void start();
-    // Takes no more events, and writes what it has. is_busy() holds until that is done.
+    // Takes no more events, and writes what it has. is_busy() holds until that is done, and hand_over() waits for
+    // others.
     void drain();
     [[nodiscard]] bool is_busy() const { return !ops_.empty() || has_work(); }
+    [[nodiscard]] const HandOver& hand_over() const { return hand_over_; }
     // Fails the acknowledgements that are left, and seals the logs.
     void stop();
 
@@ -50,7 +60,7 @@ public:
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<AckRequest> ack);
     // The cursor names the pattern. An inspector gets a Description of each log in place of events. Errors: invalid
-    // (pattern, a time or cursor from the future), exhausted (kSubscriptionsMax).
+    // (pattern, a time in the future), exhausted (kSubscriptionsMax).
     base::Result<SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role);
     void unsubscribe(SubscriptionId id);
     // The three below need a subscription that has not ended.
@@ -67,7 +77,12 @@ public:
     void set_holder(const HolderInfo& holder);
     void remove_holder(const base::EndpointId& id);
     void set_searching(bool is_searching);
-    void on_wake(const base::EndpointId& holder);
+    // It is not expected back. False: it was not known as a keeper.
+    bool forget_keeper(const base::EndpointId& id);
+    // Returns how many events it has deleted. Errors: not_found, busy (the logs are being opened).
+    base::Result<std::uint64_t> purge(const Purge& what);
+    [[nodiscard]] wire::Shortfall shortfall() const { return watch_.shortfall(); }
+    [[nodiscard]] const StateFile& state() const { return state_; }
 
     [[nodiscard]] Links& links() { return links_; }
     [[nodiscard]] const Config& config() const { return config_; }
@@ -89,12 +104,21 @@ private:
     };
 
     std::uint64_t submit(DiskOp op);
-    void on_changed(Log& log, Store::Change change);
+    void on_changed(Log& log, Store::Change change) override;
+    void on_appended(const Log& log);
+    void on_incident(const Incident& incident) override { watch_.on_incident(incident); }
+    [[nodiscard]] wire::Position awaited_from(const Log& log) const override;
+    [[nodiscard]] bool knows_mesh() const override { return has_searched_; }
+    void on_wake(const base::EndpointId& holder) override;
+    void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
+    [[nodiscard]] std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const override;
+    void set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
+    void forget_expired_logs();
     void run_memory_ops();
     void on_loaded();
     void update_holdings();
     void introduce_holders(Subscription& subscription);
-    [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_}; }
+    [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_, state_}; }
     // Calls `visit` with each Subscription, the keeper's too.
     static void each(auto& engine, auto visit) {
         if (engine.keeping_) visit(*engine.keeping_);
@@ -112,14 +136,18 @@ private:
     std::set<std::uint64_t> ops_;  // Under way, without the reads.
     std::uint64_t last_op_ = 0, last_subscription_ = 0;
     Links links_;
+    StateFile state_;
     Store store_;
     Publisher publisher_;
     Holder holder_;
     Keeper keeper_;
+    CopyWatch watch_;
+    HandOver hand_over_;
+    std::size_t expired_logs_max_ = kDormantLogsMax;  // Until some are forgotten.
     wire::Holdings holdings_;
     std::map<base::EndpointId, HolderInfo> holders_;  // As many as the directories have.
     std::optional<base::TimePoint> searching_since_;
-    bool is_loaded_ = false, is_draining_ = false;
+    bool is_loaded_ = false, is_draining_ = false, has_searched_ = false;
     std::optional<Subscription> keeping_;
     std::map<SubscriptionId, Subscriber> subscribers_;
 };

@@ -14,8 +14,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const base::ByteView input = base::ByteView(data, size).subspan(1);
     World world(1);
     World::Node &publisher = world.add({true}), &keeper = world.add({true, {"**"}});
-    const wire::SegmentName name{{publisher.key.id(), "a"}, {1, 0}, data[0] % 8 >= 4, 9};
-    if (data[0] % 4 == 0) publisher.disk.files[wire::segment_path(name)].assign(input.begin(), input.end());
+    const wire::SegmentName name{static_cast<wire::SegmentName::Kind>(data[0] / 4 % 3), 1, {1, 0}, 9};
+    if (data[0] % 4 == 0)
+        publisher.disk
+            .files[data[0] >= 128 ? std::string(kStateFile) : wire::segment_path({publisher.key.id(), "a"}, name)]
+            .assign(input.begin(), input.end());
     for (World::Node* node : {&publisher, &keeper}) {
         world.start(*node);
         world.run_for(1s);

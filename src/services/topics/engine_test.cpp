@@ -1,84 +1,9 @@
 #include "services/topics/engine.hpp"
 
-#include <gtest/gtest.h>
-
-#include "services/topics/world_testing.hpp"
+#include "services/topics/engine_testing.hpp"
 
 namespace grapevine::services::topics {
 namespace {
-
-using namespace std::chrono_literals;
-using Lines = std::vector<std::string>;
-
-class EngineTest : public ::testing::Test {
-protected:
-    World::Node& start(Config config = {true}) {
-        World::Node& node = world_.add(std::move(config));
-        node.listener = [this](const Report& report) {
-            if (const auto* done = std::get_if<Acknowledged>(&report))
-                for (const std::uint64_t token : done->tokens)
-                    acks_[token] = done->error ? done->error->message : "stored";
-        };
-        world_.start(node);
-        world_.run_for(2s);
-        return node;
-    }
-    World::Node& start_keeper(std::string pattern = "**") { return start({true, {std::move(pattern)}}); }
-
-    // Each is a batch of its own. Their tokens count from 0.
-    void publish(World::Node& node, const Lines& payloads, std::string_view topic = "acme/a",
-                 std::uint32_t copies = 0) {
-        for (const std::string& payload : payloads) {
-            const auto position =
-                node.engine->publish(topic, {}, base::as_bytes(payload), AckRequest{tokens_++, copies});
-            ASSERT_TRUE(position) << position.error().message;
-            world_.settle(node);
-            world_.run_for(10ms);
-        }
-    }
-    SubscriptionId subscribe(World::Node& node, std::string pattern = "acme/**", wire::ReadStart from = {}) {
-        const SubscriptionId id = *node.engine->subscribe({std::move(pattern), from, {}}, wire::ReaderRole::subscriber);
-        world_.settle(node);
-        return id;
-    }
-    // What comes within `time`; a payload is cut to 16 bytes.
-    Lines read(World::Node& node, SubscriptionId id, base::Duration time = 2s) {
-        Lines lines;
-        for (const base::TimePoint end = world_.now() + time; world_.now() < end; world_.run_for(20ms)) {
-            while (const auto item = node.engine->next(id)) {
-                if (const auto* event = std::get_if<Event>(&*item))
-                    lines.emplace_back(base::as_text(event->content.payload).substr(0, 16));
-                if (const auto* gap = std::get_if<Gap>(&*item))
-                    lines.push_back(std::string(name(gap->reason)) + " " + std::to_string(gap->span.from.offset) +
-                                    ".." + std::to_string(gap->span.to.offset));
-                if (const auto* done = std::get_if<CaughtUp>(&*item))
-                    lines.emplace_back(done->unreachable == 0 ? "caught up" : "incomplete");
-                if (std::holds_alternative<Complaint>(*item)) lines.emplace_back("complaint");
-            }
-            world_.settle(node);
-        }
-        return lines;
-    }
-    void restart(World::Node& node) {
-        world_.crash(node);
-        world_.start(node);
-        world_.run_for(2s);
-    }
-    static base::Bytes& file_with(World::Node& node, std::string_view text) {
-        const auto has = [&](const auto& file) {
-            return base::as_text(file.second).find(text) != std::string_view::npos;
-        };
-        return std::ranges::find_if(node.disk.files, has)->second;
-    }
-    static void damage(World::Node& node, std::string_view text) {
-        base::Bytes& file = file_with(node, text);
-        file[base::as_text(file).find(text)] ^= 1U;
-    }
-
-    World world_{1};
-    std::uint64_t tokens_ = 0;
-    std::map<std::uint64_t, std::string> acks_;
-};
 
 TEST_F(EngineTest, ASubscriberGetsWhatMatchesInOrderAlsoOfALaterPublisher) {
     World::Node &publisher = start(), &reader = start({});
@@ -101,22 +26,26 @@ TEST_F(EngineTest, FromNowAndFromATime) {
     publish(publisher, {"middle"});
     world_.run_for(10s);
     publisher.clock_ms = 86'400'000;
-    const SubscriptionId now = subscribe(reader, "acme/**", {wire::ReadStart::Kind::stored, reader.unix_ms()});
+    const SubscriptionId now = subscribe(reader, "acme/**", wire::ReadStart::ago(0));
     publish(publisher, {"new"});
     EXPECT_EQ(std::ranges::count(read(reader, now), "new"), 1);
     EXPECT_EQ(reader.engine->counters().received, 1U) << "whatever the publisher's clock says";
-    EXPECT_EQ(read(reader, subscribe(reader, "acme/**", {wire::ReadStart::Kind::published, between})),
+    EXPECT_EQ(read(reader, subscribe(reader, "acme/**", wire::ReadStart::at_time(between))),
               (Lines{"middle", "new", "caught up"}));
-    EXPECT_FALSE(reader.engine->subscribe({"acme/**", {wire::ReadStart::Kind::published, between * 2}, {}}, {}));
+    EXPECT_FALSE(reader.engine->subscribe({"acme/**", wire::ReadStart::at_time(between * 2), {}}, {}));
 }
 
-TEST_F(EngineTest, WhatHasExpiredIsAGapAlsoIfNothingIsLeft) {
+TEST_F(EngineTest, WhatHasExpiredIsAGapOnlyForWhoWasReadingAlready) {
     World::Node &publisher = start({.has_disk = true, .retention_age = 1min}), &reader = start();
+    const SubscriptionId early = subscribe(reader);
+    read(reader, early);
+    const wire::Cursor cursor = reader.engine->cursor(early);
     publish(publisher, {"1", "2"});
     world_.run_for(2min);
     restart(publisher);
+    EXPECT_EQ(read(reader, resume(reader, cursor)), (Lines{"expired 0..2", "caught up"}));
     const SubscriptionId id = subscribe(reader);
-    EXPECT_EQ(read(reader, id), (Lines{"expired 0..2", "caught up"}));
+    EXPECT_EQ(read(reader, id), Lines{"caught up"});
     publish(publisher, {"3"});
     EXPECT_EQ(read(reader, id), Lines{"3"});
 }
@@ -150,7 +79,7 @@ TEST_F(EngineTest, AFullDiskIsAnErrorAndWhatWasAcknowledgedStays) {
     EXPECT_EQ(read(node, subscribe(node)), (Lines{"safe", "in doubt", "again", "caught up"}));
 }
 
-TEST_F(EngineTest, ATornTailIsCutOffAndSaid) {
+TEST_F(EngineTest, ATornTailIsIgnoredAndSaid) {
     World::Node& node = start();
     publish(node, {"whole", "torn"});
     file_with(node, "torn").pop_back();
@@ -167,6 +96,7 @@ TEST_F(EngineTest, DamageIsFetchedFromAnotherHolderOrIsAGap) {
     damage(publisher, "second");
     damage(keeper, "third");
     EXPECT_EQ(read(reader, subscribe(reader)), (Lines{"first", "second", "third", "fourth", "caught up"}));
+    world_.run_for(2s);
     damage(keeper, "second");
     EXPECT_EQ(read(reader, subscribe(reader)), (Lines{"first", "missing 1..2", "third", "fourth", "caught up"}));
 }
@@ -184,17 +114,6 @@ TEST_F(EngineTest, CopiesCountOnlyKeepersOfTheTopicAndOutliveThePublisher) {
     EXPECT_EQ(read(reader, subscribe(reader)), (Lines{"1", "caught up"}));
 }
 
-TEST_F(EngineTest, WhatAKeeperHadBeforeItsPatternsChangedIsNoCopy) {
-    World::Node &publisher = start(), &keeper = start_keeper("acme/b");
-    publish(publisher, {"before"}, "acme/a", 1);
-    world_.run_for(2s);
-    keeper.config.keep = {"acme/**"};
-    restart(keeper);
-    publish(publisher, {"after"}, "acme/a", 1);
-    world_.run_for(10s);
-    EXPECT_EQ(acks_, (decltype(acks_){{1, "stored"}}));
-}
-
 TEST_F(EngineTest, AKeeperDoesNotConfirmWhatItHasNoRoomFor) {
     World::Node &publisher = start(), &keeper = start({true, {"**"}, 64U << 10U});
     publish(publisher, {"small", std::string(100'000, 'x')}, "acme/a", 1);
@@ -207,10 +126,10 @@ TEST_F(EngineTest, TheNewestEventDoesNotExpireWithSmallOnesBeforeIt) {
     World::Node& node = start({.has_disk = true, .retention_bytes = 1U << 20U});
     publish(node, {std::string(30'000, 'a'), std::string(1'030'000, 'b')});
     world_.run_for(1s);
-    EXPECT_EQ(read(node, subscribe(node)), (Lines{"expired 0..1", std::string(16, 'b'), "caught up"}));
+    EXPECT_EQ(read(node, subscribe(node)), (Lines{std::string(16, 'b'), "caught up"}));
 }
 
-TEST_F(EngineTest, ACursorMissesALogThatNobodyHolds) {
+TEST_F(EngineTest, APublisherThatIsAwayIsNotAwaitedAndIsNotReadTwice) {
     World::Node &publisher = start(), &reader = start();
     publish(publisher, {"1"});
     const SubscriptionId first = subscribe(reader);
@@ -218,7 +137,25 @@ TEST_F(EngineTest, ACursorMissesALogThatNobodyHolds) {
     const wire::Cursor cursor = reader.engine->cursor(first);
     world_.crash(publisher);
     restart(reader);
-    EXPECT_EQ(read(reader, *reader.engine->subscribe(cursor, wire::ReaderRole::subscriber)), Lines{"incomplete"});
+    const SubscriptionId id = resume(reader, cursor);
+    EXPECT_EQ(read(reader, id), Lines{"caught up"});
+    world_.start(publisher);
+    EXPECT_EQ(read(reader, id), Lines{});
+}
+
+TEST_F(EngineTest, AKeeperThatIsAwayIsAwaitedUntilItIsForgotten) {
+    World::Node &keeper = start_keeper(), &reader = start(), &publisher = start();
+    publish(publisher, {"1"});
+    retire(keeper);
+    restart(reader);
+    EXPECT_EQ(read(reader, subscribe(reader)), (Lines{"1", "incomplete"}));
+    EXPECT_EQ(read_all(), (Lines{"1", "incomplete"})) << "a newcomer hears of it from the publisher";
+    world_.crash(publisher);
+    restart(reader);
+    const SubscriptionId id = subscribe(reader);
+    EXPECT_EQ(read(reader, id), Lines{"incomplete"});
+    EXPECT_TRUE(reader.engine->forget_keeper(keeper.key.id()));
+    EXPECT_EQ(read(reader, id), Lines{"caught up"});
 }
 
 TEST_F(EngineTest, AKeeperOfOnlySomeTopicsIsNamedAndCausesNoGap) {
@@ -251,7 +188,9 @@ TEST_F(EngineTest, AKeeperCanNeitherForgeNorLeaveOutNorReorder) {
     publish(publisher, {"first", "second", "third"});
     world_.run_for(2s);
     world_.crash(publisher);
-    const auto is_second = [](const base::Bytes& batch) { return wire::read_batch(batch)->first.offset == 1; };
+    const auto is_second = [](const base::Bytes& batch) {
+        return wire::read_batch({{}, "acme"}, batch)->first.offset == 1;
+    };
     const auto read_with = [&](std::function<bool(base::Bytes&)> tamper) {
         keeper.tamper = std::move(tamper);
         World::Node& reader = start();
@@ -265,12 +204,12 @@ TEST_F(EngineTest, AKeeperCanNeitherForgeNorLeaveOutNorReorder) {
     const Lines noticed{"first", "missing 1..2", "third", "caught up"};
     EXPECT_EQ(read_with([&](base::Bytes& batch) { return !is_second(batch); }), noticed);
     EXPECT_EQ(read_with([&](base::Bytes& batch) {
-                  if (is_second(batch)) batch = wire::filtered(*wire::read_batch(batch), {{"acme/b"}});
+                  if (is_second(batch)) batch = wire::filtered(*wire::read_batch({{}, "acme"}, batch), {{"acme/b"}});
                   return true;
               }),
               noticed);
     EXPECT_EQ(read_with([&, second = base::Bytes()](base::Bytes& batch) mutable {
-                  const std::uint64_t offset = wire::read_batch(batch)->first.offset;
+                  const std::uint64_t offset = wire::read_batch({{}, "acme"}, batch)->first.offset;
                   if (offset == 0) second = batch;
                   if (offset == 1) batch = second;
                   return true;
@@ -280,7 +219,7 @@ TEST_F(EngineTest, AKeeperCanNeitherForgeNorLeaveOutNorReorder) {
 
 TEST_F(EngineTest, AKeeperThatWithholdsTheNewestEventsIsPassedBy) {
     World::Node &publisher = start(), &keeper = start_keeper(), &reader = start();
-    keeper.tamper = [](base::Bytes& batch) { return wire::read_batch(batch)->first.offset == 0; };
+    keeper.tamper = [](base::Bytes& batch) { return wire::read_batch({{}, "acme"}, batch)->first.offset == 0; };
     publish(publisher, {"1"});
     world_.run_for(2s);
     const SubscriptionId id = subscribe(reader);
@@ -289,7 +228,7 @@ TEST_F(EngineTest, AKeeperThatWithholdsTheNewestEventsIsPassedBy) {
     EXPECT_EQ(read(reader, id, kAuditEvery + 10s), Lines{"2"});
 }
 
-TEST_F(EngineTest, WhatARestoreTookFromThePublisherComesFromAKeeperOrIsAGap) {
+TEST_F(EngineTest, WhatARestoreTookFromThePublisherComesFromAKeeperInOrderOrLate) {
     World::Node &publisher = start(), &keeper = start_keeper(), &early = start(), &late = start();
     publish(publisher, {"1"});
     const MemoryDisk backup = publisher.disk;
@@ -305,7 +244,7 @@ TEST_F(EngineTest, WhatARestoreTookFromThePublisherComesFromAKeeperOrIsAGap) {
     const SubscriptionId id = subscribe(early);
     EXPECT_EQ(std::ranges::count(read(early, id, 30s), "3"), 1);
     world_.set_cut(keeper.index, early.index, false);
-    EXPECT_EQ(read(early, id, 30s).front(), "superseded 1..2");
+    EXPECT_EQ(read(early, id, 30s).front(), "2");
 }
 
 TEST_F(EngineTest, AKeeperThatRestartsCausesNoGap) {

@@ -10,6 +10,14 @@ bool has_right(const wire::SignedTicket* ticket, wire::TopicRight right, std::st
     return ticket != nullptr && wire::grants(ticket->value.topics, right, pattern);
 }
 
+Cover cover_by(const std::vector<wire::TopicGrant>& grants, wire::TopicRight right, std::string_view pattern) {
+    if (wire::grants(grants, right, pattern)) return Cover::all;
+    const auto overlaps = [&](const wire::TopicGrant& one) {
+        return one.right == right && wire::overlaps(one.pattern, pattern);
+    };
+    return std::ranges::any_of(grants, overlaps) ? Cover::part : Cover::none;
+}
+
 }  // namespace
 
 const wire::SignedTicket* Grants::open(base::ByteView ticket) {
@@ -45,36 +53,25 @@ base::Status Grants::may_anywhere(wire::TopicRight right, std::string_view patte
     return may(self_, right, pattern);
 }
 
-bool Grants::may_hold(base::ByteView ticket, const wire::Patterns& patterns) {
+bool Grants::is_known(base::ByteView ticket, const base::EndpointId& node) {
     const wire::SignedTicket* opened = open(ticket);
-    return opened != nullptr && std::ranges::any_of(opened->value.topics, [&](const wire::TopicGrant& grant) {
-               return grant.right != wire::TopicRight::subscribe && std::ranges::any_of(patterns, [&](const auto& one) {
-                          return wire::overlaps(grant.pattern, one);
-                      });
-           });
-}
-
-bool Grants::grants(base::ByteView ticket, const wire::Batch& batch) {
-    const wire::SignedTicket* opened = open(ticket);
-    if (opened == nullptr || opened->value.node != batch.log.publisher) return false;
-    if (opened->value.expires_unix_s <= batch.unix_ms / 1000) return false;
+    if (opened == nullptr || opened->value.node != node) return false;
     const base::EndpointId authority = opened->authority;
-    const auto is_granted_by = [&](const std::vector<wire::TopicGrant>& topics) {
-        return std::ranges::all_of(batch.sections, [&](const wire::BatchSection& section) {
-            return section.body.empty() || wire::grants(topics, wire::TopicRight::publish, section.topic);
-        });
-    };
-    if (!is_granted_by(opened->value.topics)) return false;
-    if (const wire::Peering* peering = credentials_.peering(opened->value.mesh))
-        return peering->authority == authority && is_granted_by(peering->visitors.topics);
+    if (const wire::Peering* peering = credentials_.peering(opened->value.mesh)) return peering->authority == authority;
     return credentials_.trusts(authority) || std::ranges::any_of(credentials_.visit_tickets(), [&](base::ByteView own) {
                const wire::SignedTicket* visit = open(own);
                return visit != nullptr && visit->authority == authority;
            });
 }
 
-bool Grants::was_granted(const wire::Batch& batch, base::ByteView current) {
-    return grants(batch.ticket, batch) || grants(current, batch);
+// A peering limits what the other mesh may publish here. Which of its members keeps that is its own affair.
+Cover Grants::cover(base::ByteView ticket, const base::EndpointId& node, wire::TopicRight right,
+                    std::string_view pattern) {
+    if (!is_known(ticket, node)) return Cover::none;
+    const wire::AdmissionTicket& value = open(ticket)->value;
+    const wire::Peering* peering = right == wire::TopicRight::publish ? credentials_.peering(value.mesh) : nullptr;
+    const Cover own = cover_by(value.topics, right, pattern);
+    return peering == nullptr ? own : std::min(own, cover_by(peering->visitors.topics, right, pattern));
 }
 
 }  // namespace grapevine::services::topics

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "services/common/credentials.hpp"
+#include "services/topics/port.hpp"
 #include "wire/admission.hpp"
-#include "wire/event_batch.hpp"
 
 namespace grapevine::services::topics {
 
@@ -23,18 +23,18 @@ public:
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern);
     // The same for this node, in its mesh or in any that it may visit.
     [[nodiscard]] base::Status may_anywhere(wire::TopicRight right, std::string_view pattern);
-    // Whether the bearer of a ticket may hold any of these topics. Others are not told of them.
-    [[nodiscard]] bool may_hold(base::ByteView ticket, const wire::Patterns& patterns);
-    // By the ticket in the batch, or else by `current`. It must be of an authority that this node knows, and must not
-    // have expired when the batch was made.
-    [[nodiscard]] bool was_granted(const wire::Batch& batch, base::ByteView current);
+    // How much of the pattern the ticket gives its node this right to, whatever its dates say. It must be of an
+    // authority that this node knows.
+    [[nodiscard]] Cover cover(base::ByteView ticket, const base::EndpointId& node, wire::TopicRight right,
+                              std::string_view pattern);
+    // Whether it is this node's, and of such an authority.
+    [[nodiscard]] bool is_known(base::ByteView ticket, const base::EndpointId& node);
 
 private:
     static constexpr std::size_t kTicketsMax = 4096;  // Remembered. Beyond it all are forgotten.
 
     // Null: it is none, or its signature is false. Valid until the next call.
     [[nodiscard]] const wire::SignedTicket* open(base::ByteView ticket);
-    [[nodiscard]] bool grants(base::ByteView ticket, const wire::Batch& batch);
 
     const Credentials& credentials_;
     base::EndpointId self_;

@@ -5,17 +5,17 @@
 
 namespace grapevine::services::topics {
 
-Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit,
-               std::function<void(const base::EndpointId&)> woken)
+Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit, Listener& listener)
     : config_(parts.config),
       port_(parts.port),
       links_(parts.links),
       store_(parts.store),
+      state_(parts.state),
       publisher_(parts.publisher),
       counters_(parts.counters),
       self_(self),
       submit_(std::move(submit)),
-      woken_(std::move(woken)),
+      listener_(listener),
       sleepers_(parts.port, parts.links, parts.counters) {}
 
 void Holder::wait_until(std::optional<base::TimePoint>& timer, base::Duration wait) {
@@ -47,17 +47,17 @@ bool Holder::is_for(const Reader& reader, const wire::LogId& log) const {
 }
 
 void Holder::on_changed(const wire::LogId& log, Urgency urgency) {
-    sleepers_.on_changed(log.tenant);
+    if (urgency != Urgency::idle) sleepers_.on_changed(log.tenant);
     for (auto& [link, reader] : readers_) {
         if (!is_for(reader, log)) continue;
-        const auto read = reader.read_of.find(log);
+        const auto read = urgency == Urgency::idle ? reader.read_of.end() : reader.read_of.find(log);
         if (read != reader.read_of.end()) enqueue(reader, read->second);
         if (urgency == Urgency::now || !reader.listed.contains(log)) {
             reader.to_list.insert(log);
-        } else if (read == reader.read_of.end()) {
+        } else if (read == reader.read_of.end() || reader.reads.at(read->second).until != wire::kBeyondAll) {
             reader.changed.insert(log);
             wait_until(reader.list_at, kListEvery);
-            continue;
+            if (read == reader.read_of.end()) continue;
         }
         active_.insert(link);
     }
@@ -96,13 +96,17 @@ void Holder::serve(LinkId link, Reader& reader) {
         } else if (reader.survey) {
             const bool keeps_all = std::ranges::all_of(
                 reader.open->patterns, [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); });
-            links_.send(link, wire::ListEnd{*std::exchange(reader.survey, std::nullopt), keeps_all});
+            std::vector<base::EndpointId> away = listener_.away_keepers(reader.open->patterns);
+            away.resize(std::min(away.size(), wire::kAwayKeepersMax));
+            links_.send(link, wire::ListEnd{*std::exchange(reader.survey, std::nullopt), keeps_all, std::move(away)});
         } else if (!reader.queues.empty() && !reader.fetch && !reader.retry_at) {
             if (!has_buffer()) {
                 held_back_.insert(link);
                 return wait_until(close_stuck_at_, kStuckAfter);
             }
             send_next(link, reader);
+        } else if (is_leaving_ && is_other_subscriber(reader) && !reader.knows_of_leaving && !reader.fetch) {
+            send_leaving(link, reader);
         } else {
             break;
         }
@@ -115,7 +119,7 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         if (reader.survey) return {};
         if (auto* open = std::get_if<wire::OpenLogs>(&frame)) return on_open(reader, std::move(*open));
         if (!std::holds_alternative<wire::Wake>(frame)) return base::invalid("the stream has no beginning");
-        woken_(reader.peer);
+        listener_.on_wake(reader.peer);
         finish(link, reader, wire::Woken{});
     } else if (const auto* read = std::get_if<wire::ReadLog>(&frame)) {
         return on_read(reader, *read);
@@ -129,6 +133,8 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
             publisher_.on_kept(reader.peer, reader.open->patterns, *kept);
     } else if (std::holds_alternative<wire::Park>(frame)) {
         on_park(link, reader);
+    } else if (std::holds_alternative<wire::HandedOver>(frame)) {
+        reader.has_all = reader.knows_of_leaving;
     } else {
         return base::invalid("a frame that only holders send");
     }
@@ -148,9 +154,39 @@ base::Status Holder::on_open(Reader& reader, wire::OpenLogs open) {
     reader.open = std::move(open);
     if (auto may = check_rights(reader); !may) return may;
     reader.close_at.reset();
+    if (reader.open->role == wire::ReaderRole::keeper) listener_.on_keeper_link(reader.peer, reader.open->patterns);
     for (const auto& [id, log] : store_.logs())
         if (is_for(reader, id)) reader.to_list.insert(id);
     return {};
+}
+
+void Holder::announce_leaving() {
+    is_leaving_ = true;
+    for (const auto& [link, reader] : readers_)
+        active_.insert(link);
+}
+
+bool Holder::is_other_subscriber(const Reader& reader) const {
+    return reader.peer != self_ && reader.open && reader.open->role == wire::ReaderRole::subscriber;
+}
+
+void Holder::send_leaving(LinkId link, Reader& reader) {
+    if (!reader.changed.empty()) return reader.to_list.merge(std::exchange(reader.changed, {}));
+    for (auto& [number, read] : reader.reads)
+        send_skipped(link, number, read);
+    links_.send(link, wire::Leaving{});
+    reader.knows_of_leaving = true;
+}
+
+bool Holder::has_link_from(const base::EndpointId& peer) const {
+    return std::ranges::any_of(readers_,
+                               [&](const auto& entry) { return entry.second.peer == peer && entry.second.open; });
+}
+
+bool Holder::has_subscriber_behind(const wire::LogId& log) const {
+    return std::ranges::any_of(readers_, [&](const auto& entry) {
+        return is_other_subscriber(entry.second) && is_for(entry.second, log) && !entry.second.has_all;
+    });
 }
 
 void Holder::on_park(LinkId link, Reader& reader) {
@@ -173,7 +209,7 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
 }
 
 void Holder::list(LinkId link, Reader& reader, const Log& log) {
-    reader.listed.insert(log.id);
+    store_.find(log.id) != nullptr ? (void)reader.listed.insert(log.id) : (void)reader.listed.erase(log.id);
     reader.changed.erase(log.id);
     const auto is_kept = [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); };
     const wire::Patterns wanted = wire::within_tenant(reader.open->patterns, log.id.tenant);
@@ -182,22 +218,24 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
         return std::ranges::any_of(config_.keep, [&](std::string_view kept) { return wire::overlaps(kept, pattern); });
     };
     if (is_partial && std::ranges::none_of(wanted, overlaps_kept)) return;
-    links_.send(link, wire::LogListed{log.id, log.spans(), log.end(), log.copy, is_partial});
+    links_.send(link, wire::LogListed{log.id, log.spans(), log.end, log.copy, is_partial, log.revision});
     if (reader.open->role == wire::ReaderRole::inspector) describe(link, reader, log);
 }
 
 // An inspector learns only of readers whose patterns it could use itself.
 void Holder::describe(LinkId link, const Reader& inspector, const Log& log) {
-    wire::LogDescribed page{log.id, log.bytes, {}, {}};
+    const Copies* copies = publisher_.copies(log.id);
+    const wire::Shortfall lack = copies != nullptr ? copies->shortfall() : wire::Shortfall{log.missing()};
+    wire::LogDescribed page{log.id, log.bytes, {}, {}, lack};
     const auto turn_page = [&] {
         if (std::max(page.topics.size(), page.readers.size()) == wire::kDescribedMax)
-            links_.send(link, std::exchange(page, {log.id, log.bytes, {}, {}}));
+            links_.send(link, std::exchange(page, {log.id, log.bytes, {}, {}, lack}));
     };
     const wire::Patterns& visible = inspector.open->patterns;
     for (const auto& [topic, count] : log.topics) {
         if (!wire::covers(visible, topic)) continue;
         turn_page();
-        page.topics.push_back({topic, count.events, count.bytes, events_per_minute(count, port_.now())});
+        page.topics.push_back({topic, count.events, count.bytes, count.per_minute(port_.now())});
     }
     for (const auto& [id, reader] : readers_) {
         const auto read = reader.read_of.find(log.id);
@@ -206,7 +244,7 @@ void Holder::describe(LinkId link, const Reader& inspector, const Log& log) {
         };
         if (read == reader.read_of.end() || std::ranges::none_of(reader.open->patterns, is_visible)) continue;
         turn_page();
-        const std::uint64_t end = log.end().offset;
+        const std::uint64_t end = log.end.offset;
         page.readers.push_back(
             {reader.peer, reader.open->role, end - std::min(end, reader.reads.at(read->second).at.offset)});
     }
@@ -223,6 +261,7 @@ void Holder::on_deadline() {
         deadline_ = base::earliest(deadline_, timer);
         return false;
     };
+    if (has_passed(clear_cache_at_)) cache_.clear();
     if (has_passed(close_stuck_at_) && !held_back_.empty()) {
         links_.close_stuck();
         wait_until(close_stuck_at_, kStuckAfter);
@@ -233,8 +272,9 @@ void Holder::on_deadline() {
         if (has_passed(reader.retry_at)) active_.insert(link);
         if (has_passed(reader.list_at)) {
             reader.to_list.merge(std::exchange(reader.changed, {}));
-            for (auto& [number, read] : reader.reads)
-                if (links_.has_room(link)) send_skipped(link, number, read);
+            for (auto read = reader.reads.begin(); reader.has_skipped && read != reader.reads.end(); ++read)
+                if (links_.has_room(link)) send_skipped(link, read->first, read->second);
+            reader.has_skipped = reader.has_skipped && !links_.has_room(link);
             active_.insert(link);
         }
         if (!has_passed(reader.close_at)) continue;

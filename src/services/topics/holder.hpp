@@ -5,21 +5,22 @@
 //
 // Rules
 //  1. A reader needs the right to all of its patterns, and learns only of logs and topics that match them.
-//  2. A new log, or epoch, is listed at once. The growth of one that the reader does not read here is listed every
-//     kListEvery.
+//  2. A new log, epoch or revision is listed at once. The growth of one that the reader does not read here is listed
+//     every kListEvery.
 //  3. Batches are sent only while the link has room, so a slow reader costs its place in the log and one buffer. The
 //     tenants of one link take turns, each with up to kReadBytes.
-//  4. A damaged record is skipped and reported. The reader sees the hole, and asks other holders.
+//  4. A damaged record is skipped, and the store checks its segment. The reader sees the hole, and asks other holders.
 //  5. A reader that has parked is woken when one of its tenants changes (sleepers.hpp).
+//  6. When the node leaves, each subscriber is asked to say when it has everything (hand_over.hpp).
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 
+#include "services/topics/block_cache.hpp"
 #include "services/topics/links.hpp"
 #include "services/topics/publisher.hpp"
 #include "services/topics/sleepers.hpp"
@@ -47,19 +48,35 @@ public:
         Port& port;
         Links& links;
         Store& store;
+        StateFile& state;
         Publisher& publisher;
         Counters& counters;
     };
-    // `woken` is told of a Wake from a holder.
-    Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit,
-           std::function<void(const base::EndpointId&)> woken);
+    class Listener {
+    public:
+        // A holder has sent a Wake.
+        virtual void on_wake(const base::EndpointId& holder) = 0;
+        // It has the right to keep these.
+        virtual void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
+        [[nodiscard]] virtual std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const = 0;
 
-    enum class Urgency : std::uint8_t { lazy, now };
+    protected:
+        ~Listener() = default;
+    };
+    Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit, Listener& listener);
+
+    // `lazy`: it has grown. `idle`: it has less, which is no reason to wake anybody.
+    enum class Urgency : std::uint8_t { idle, lazy, now };
     void on_changed(const wire::LogId& log, Urgency urgency);
     // Its ticket may be another one, and it may be reachable again.
     void on_peer_changed(const base::EndpointId& peer);
     void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
     void on_disk(DiskResult& result);
+
+    void announce_leaving();
+    [[nodiscard]] bool has_link_from(const base::EndpointId& peer) const;
+    [[nodiscard]] bool has_subscriber_behind(const wire::LogId& log) const;
+    [[nodiscard]] bool is_waking() const { return sleepers_.is_waking(); }
 
     [[nodiscard]] bool has_work() const {
         return store_.loaded() && (!active_.empty() || (!held_back_.empty() && has_buffer()));
@@ -74,10 +91,13 @@ public:
 private:
     struct Read {
         wire::LogId log;
-        wire::Position at{};
-        wire::Position sent{};                   // The end of the last batch. It is behind `at` after damage.
-        std::optional<wire::ReadStart> seeks{};  // With a Unix time.
-        wire::Position segment{};                // Where `at` is in the files, if this is its segment.
+        wire::Position at{}, until = wire::kBeyondAll;
+        wire::Position sent{};    // The end of the last batch. It is behind `at` after damage.
+        bool is_seeking = false;  // For the start that the next two give.
+        std::uint64_t published_before_ms = 0, stored_before_ms = 0;
+        base::Bytes proof{};
+        std::uint64_t ticket_sum = 0;  // Of the one that was sent last.
+        std::uint64_t segment = 0;     // With the next, where `at` is in the files.
         std::uint64_t file_at = 0;
         std::size_t bytes_needed = 0;  // For the record there.
         std::optional<wire::Span> skipped{};
@@ -85,6 +105,12 @@ private:
         bool owes_end = true;
         bool is_after_damage = false;  // What looks like a record may be part of a payload.
     };
+    struct Records {
+        base::ByteView data;
+        std::uint64_t file_left = 0;
+        wire::Span span;  // That is served from this file.
+    };
+    enum class Sent : std::uint8_t { data, span, read_ended };
     struct Fetch {
         std::uint64_t op = 0, read = 0;
         std::string path;
@@ -102,6 +128,8 @@ private:
         std::map<std::string, std::deque<std::uint64_t>> queues{};  // Of reads, by tenant.
         std::string last_tenant{};
         std::optional<Fetch> fetch{};
+        bool has_skipped = false;  // Some read has, since the last listing.
+        bool knows_of_leaving = false, has_all = false;
     };
 
     [[nodiscard]] bool on_incoming(LinkId link, const base::EndpointId& peer) override;
@@ -113,6 +141,8 @@ private:
     base::Status on_frame(LinkId link, Reader& reader, wire::LogFrame& frame);
     base::Status on_open(Reader& reader, wire::OpenLogs open);
     base::Status check_rights(const Reader& reader);
+    [[nodiscard]] bool is_other_subscriber(const Reader& reader) const;
+    void send_leaving(LinkId link, Reader& reader);
     void on_park(LinkId link, Reader& reader);
     void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
     void refuse(LinkId link, Reader& reader, const base::Error& error);
@@ -122,37 +152,46 @@ private:
     void wait_until(std::optional<base::TimePoint>& timer, base::Duration wait);
 
     // holder_reads.cpp
+    [[nodiscard]] bool is_before_start(const Read& read, std::uint64_t stored_ms, std::uint64_t published_ms) const;
+    void begin_seeking(Read& read, const wire::ReadStart& start);
     base::Status on_read(Reader& reader, const wire::ReadLog& asked);
     void end_read(Reader& reader, std::uint64_t number);
     static void enqueue(Reader& reader, std::uint64_t number);
     void send_next(LinkId link, Reader& reader);
     void fetch(LinkId link, Reader& reader, std::uint64_t number, const Segment& segment);
-    void on_fetched(LinkId link, Reader& reader, const Fetch& fetched, const DiskResult& result);
-    bool send_records(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data, std::uint64_t file_left);
+    void on_fetched(LinkId link, Reader& reader, const Fetch& fetched, DiskResult& result);
+    // `data` is from the segment of the read's next event. `file_left`: from its beginning to the end of that file.
+    Sent send_block(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data, std::uint64_t file_left);
+    Sent send_records(LinkId link, Reader& reader, std::uint64_t number, Records records);
+    void send_ticket(LinkId link, std::uint64_t number, Read& read, base::ByteView ticket);
     // False: the read has ended.
     bool send_batch(LinkId link, Reader& reader, std::uint64_t number, const wire::Batch& batch,
                     std::uint64_t stored_ms);
     void send_skipped(LinkId link, std::uint64_t number, Read& read);
     void send_end(LinkId link, Reader& reader, std::uint64_t number, wire::Position end);
-    void on_damage(Read& read, const std::string& what);
+    void on_damage(Read& read);
 
     const Config& config_;
     Port& port_;
     Links& links_;
     Store& store_;
+    StateFile& state_;
     Publisher& publisher_;
     Counters& counters_;
     base::EndpointId self_;
     SubmitOp submit_;
-    std::function<void(const base::EndpointId&)> woken_;
+    Listener& listener_;
     Sleepers sleepers_;
     std::map<LinkId, Reader> readers_;
     std::set<LinkId> active_;
     std::map<std::uint64_t, std::pair<LinkId, std::uint64_t>> fetches_;  // With their sizes.
     std::uint64_t fetched_bytes_ = 0;
+    BlockCache cache_;
+    std::optional<base::TimePoint> clear_cache_at_;
     std::set<LinkId> held_back_;  // By kLinksBufferedMax.
     std::optional<base::TimePoint> close_stuck_at_;
     std::size_t reads_ = 0;
+    bool is_leaving_ = false;
     std::optional<base::TimePoint> deadline_;
 };
 

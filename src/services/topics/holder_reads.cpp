@@ -3,17 +3,33 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hashes.hpp"
 #include "services/topics/holder.hpp"
 
 namespace grapevine::services::topics {
 
-namespace {
-
-bool is_before(const wire::ReadStart& start, std::uint64_t stored_ms, std::uint64_t published_ms) {
-    return (start.kind == wire::ReadStart::Kind::stored ? stored_ms : published_ms) < start.ms;
+bool Holder::is_before_start(const Read& read, std::uint64_t stored_ms, std::uint64_t published_ms) const {
+    return state_.own_time(stored_ms) < read.stored_before_ms && published_ms < read.published_before_ms;
 }
 
-}  // namespace
+// Whole segments are passed by their names. Of a copy, the last batch of these is read all the same, as the proof.
+void Holder::begin_seeking(Read& read, const wire::ReadStart& start) {
+    read.is_seeking = true;
+    read.published_before_ms = start.published_before_ms;
+    read.stored_before_ms = state_.now_ms() - std::min(state_.now_ms(), start.older_than_ms);
+    const Log* log = store_.find(read.log);
+    if (log == nullptr) return;
+    if (log->tombstone && is_before_start(read, log->tombstone->stored_ms, 0)) read.sent = log->floor;
+    for (const Extent& extent : log->extents) {
+        const Segment& segment = log->segments.at(extent.segment);
+        if (!is_before_start(read, segment.stored_ms, segment.published_ms)) break;
+        read.sent = read.at = extent.to;
+        if (read.log.publisher == self_) continue;
+        --read.at.offset;
+        read.segment = segment.serial;
+        read.file_at = extent.to == segment.end() ? segment.last_batch_at : 0;
+    }
+}
 
 base::Status Holder::on_read(Reader& reader, const wire::ReadLog& asked) {
     if (!is_for(reader, asked.log)) return base::invalid("log " + text_of(asked.log) + ": matches no pattern");
@@ -22,22 +38,14 @@ base::Status Holder::on_read(Reader& reader, const wire::ReadLog& asked) {
     if (reads_ >= kReadsMax || reader.reads.size() >= kLogsMax || reader.reads.contains(asked.read))
         return base::fail(base::ErrorCode::exhausted, "too many logs are being read");
     Read read{asked.log};
-    if (const auto* position = std::get_if<wire::Position>(&asked.from)) {
-        if (asked.log.publisher == self_ && !publisher_.on_read(asked.log.tenant, *position))
-            return base::invalid("log " + text_of(asked.log) + ": offset " + std::to_string(position->offset) +
+    if (const auto* span = std::get_if<wire::Span>(&asked.what)) {
+        if (asked.log.publisher == self_ && !publisher_.on_read(asked.log.tenant, span->from))
+            return base::invalid("log " + text_of(asked.log) + ": offset " + std::to_string(span->from.offset) +
                                  " lies after its end: the cursor is from the future");
-        if (asked.log.publisher == self_ && reader.open->role == wire::ReaderRole::keeper)
-            publisher_.on_kept(reader.peer, reader.open->patterns, {asked.log.tenant, {*position, *position}});
-        read.sent = read.at = *position;
+        read.at = span->from;
+        read.until = span->to;
     } else {
-        read.seeks = std::get<wire::ReadStart>(asked.from);
-        if (read.seeks->kind == wire::ReadStart::Kind::stored)
-            read.seeks->ms = port_.unix_ms() - std::min(port_.unix_ms(), read.seeks->ms);
-        const Log* log = store_.find(asked.log);
-        for (const Segment& segment : log != nullptr ? std::span(log->segments) : std::span<const Segment>()) {
-            if (!is_before(*read.seeks, segment.stored_ms, segment.published_ms)) break;
-            read.sent = read.at = segment.end();
-        }
+        begin_seeking(read, std::get<wire::ReadStart>(asked.what));
     }
     ++reads_;
     reader.read_of[asked.log] = asked.read;
@@ -77,49 +85,61 @@ void Holder::send_next(LinkId link, Reader& reader) {
     if (queue->second.empty()) reader.queues.erase(queue);
     Read& read = reader.reads.at(number);
     read.is_queued = false;
-    const Log* log = store_.find(read.log);
+    Log* log = store_.find(read.log);
     if (log == nullptr) return send_end(link, reader, number, {});
-    while (const Segment* segment = log->segment_after(read.at)) {
-        if (read.segment != segment->first || read.file_at < segment->written)
-            return fetch(link, reader, number, *segment);
-        read.at = std::min(segment->end(), log->written_end);  // The rest of the file is damaged, or missing.
-        read.owes_end = true;
-    }
-    std::size_t bytes = 0;
-    for (auto next = std::ranges::upper_bound(log->tail, read.at, {}, &UnwrittenBatch::end); next != log->tail.end();
-         ++next) {
+    for (std::size_t bytes = 0; const Extent* extent = log->extent_after(read.at);) {
+        const wire::Position from = std::max(read.at, extent->from);
+        if (from >= read.until) break;
         if (bytes >= kReadBytes) return enqueue(reader, number);
-        bytes += next->bytes.size();
-        read.segment = next->segment;
-        read.file_at = next->at + wire::kRecordHeadBytes + next->bytes.size();
-        if (!send_batch(link, reader, number, *wire::read_batch(next->bytes), next->stored_ms)) return;
+        const Segment& segment = log->segments.at(extent->segment);
+        if (from >= segment.written_end()) {
+            if (segment.has_ids && !log->error) return;  // publisher.hpp, rule 5.
+            const auto key = [](const UnwrittenBatch& one) { return std::pair(one.segment, one.run.to); };
+            const UnwrittenBatch& next = *std::ranges::upper_bound(log->tail, std::pair(segment.serial, from), {}, key);
+            bytes += next.bytes.size();
+            read.segment = segment.serial;
+            read.file_at = next.file_end;
+            send_ticket(link, number, read, segment.ticket);
+            if (!send_batch(link, reader, number, *wire::read_batch(log->id, next.bytes), next.stored_ms)) return;
+        } else if (read.segment != segment.serial || read.file_at < segment.written) {
+            return fetch(link, reader, number, segment);
+        } else {
+            read.at = std::min(extent->to, segment.written_end());  // The rest of the file is damaged, or missing.
+            read.owes_end = true;
+            on_damage(read);
+        }
     }
-    send_end(link, reader, number, log->end());
+    send_end(link, reader, number, log->end);
 }
 
 void Holder::send_end(LinkId link, Reader& reader, std::uint64_t number, wire::Position end) {
     Read& read = reader.reads.at(number);
-    if (read.seeks) {
+    if (read.is_seeking) {
+        if (!read.proof.empty()) links_.send_batch(link, number, read.proof);
         links_.send(link, wire::ReadBegin{number, read.sent});
         return end_read(reader, number);
     }
-    if (read.at > end && read.log.publisher == self_ && end != wire::Position()) {  // This log was restored.
-        reader.to_list.insert(read.log);
-        (void)publisher_.on_read(read.log.tenant, read.at);
-    }
-    if (!std::exchange(read.owes_end, false) && read.at >= end) return;
+    if (read.at > end && read.log.publisher == self_) (void)publisher_.on_read(read.log.tenant, read.at);
+    if (!std::exchange(read.owes_end, false) && read.at >= std::min(end, read.until)) return;
     send_skipped(link, number, read);
     links_.send(link, wire::ReadEnd{number, end});
 }
 
 void Holder::fetch(LinkId link, Reader& reader, std::uint64_t number, const Segment& segment) {
     Read& read = reader.reads.at(number);
-    if (std::exchange(read.segment, segment.first) != segment.first) {
+    if (std::exchange(read.segment, segment.serial) != segment.serial) {
         read.file_at = 0;
         read.is_after_damage = false;
     }
+    const base::ByteView cached =
+        cache_.find(read.log, segment, read.file_at, std::max<std::size_t>(read.bytes_needed, 1));
+    if (!cached.empty()) {
+        read.bytes_needed = 0;
+        enqueue(reader, number);
+        return (void)send_block(link, reader, number, cached, segment.written - read.file_at);
+    }
     const std::uint64_t wanted = std::max(kReadBytes, std::exchange(read.bytes_needed, 0));
-    Fetch fetch{0, number, wire::segment_path(segment), std::min(wanted, segment.written - read.file_at)};
+    Fetch fetch{0, number, wire::segment_path(read.log, segment), std::min(wanted, segment.written - read.file_at)};
     fetch.op = submit_({.kind = DiskOp::Kind::read, .path = fetch.path, .at = read.file_at, .size = fetch.size});
     fetches_[fetch.op] = {link, fetch.size};
     fetched_bytes_ += fetch.size;
@@ -137,71 +157,99 @@ void Holder::on_disk(DiskResult& result) {
     if (!fetched.path.empty()) on_fetched(reader->first, reader->second, fetched, result);
 }
 
-// If the segment was sealed or has expired meanwhile, the read is simply repeated.
-void Holder::on_fetched(LinkId link, Reader& reader, const Fetch& fetched, const DiskResult& result) {
+// If the segment was sealed, replaced or has expired meanwhile, the read is simply repeated.
+void Holder::on_fetched(LinkId link, Reader& reader, const Fetch& fetched, DiskResult& result) {
     Read& read = reader.reads.at(fetched.read);
     enqueue(reader, fetched.read);
     Log* log = store_.find(read.log);
-    const Segment* segment = log != nullptr ? log->segment_at(read.segment) : nullptr;
-    if (segment == nullptr || segment->written == 0) return;
-    if (result.error && wire::segment_path(*segment) != fetched.path) return;
+    const Extent* extent = log != nullptr ? log->extent_after(read.at) : nullptr;
+    if (extent == nullptr || extent->segment != read.segment) return;
+    const Segment& segment = log->segments.at(read.segment);
+    if (result.error && wire::segment_path(read.log, segment) != fetched.path) return;
     if (result.error && result.error->code == base::ErrorCode::exhausted)
         return wait_until(reader.retry_at, kDiskRetry);
     const bool is_short = result.data.size() < fetched.size;
-    const std::uint64_t file_left = is_short ? result.data.size() : segment->written - read.file_at;
-    if (!send_records(link, reader, fetched.read, result.data, file_left)) return;
-    send_skipped(link, fetched.read, read);
-    if (!is_short) return;
-    on_damage(read, result.error ? result.error->message : fetched.path + " is shorter than it was");
-    read.file_at = segment->written;
+    const std::uint64_t at = read.file_at;
+    const Sent sent =
+        send_block(link, reader, fetched.read, result.data, is_short ? result.data.size() : segment.written - at);
+    if (is_short && sent == Sent::data) read.file_at = segment.written;
+    if (is_short || readers_.size() == 1) return;
+    cache_.add(log->id, segment, at, std::move(result.data));
+    wait_until(clear_cache_at_, kListEvery);
 }
 
-bool Holder::send_records(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data,
-                          std::uint64_t file_left) {
+Holder::Sent Holder::send_block(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data,
+                                std::uint64_t file_left) {
     Read& read = reader.reads.at(number);
-    while (!data.empty()) {
-        const wire::ScannedRecord record = wire::scan_record(data, file_left);
+    const Extent& extent = *store_.find(read.log)->extent_after(read.at);
+    const wire::Span span{std::max(read.at, extent.from), std::min(extent.to, read.until)};
+    const Sent sent = send_records(link, reader, number, {data, file_left, span});
+    if (sent != Sent::read_ended) send_skipped(link, number, read);
+    return sent;
+}
+
+Holder::Sent Holder::send_records(LinkId link, Reader& reader, std::uint64_t number, Records records) {
+    Read& read = reader.reads.at(number);
+    while (!records.data.empty()) {
+        const wire::ScannedRecord record = wire::scan_record(read.log, records.data, records.file_left);
         if (record.kind == wire::ScannedRecord::Kind::partial) {
             read.bytes_needed = record.bytes;
             break;
         }
-        data = data.subspan(record.bytes);
-        file_left -= record.bytes;
-        read.file_at += record.bytes;
-        const auto batch = wire::read_batch(record.batch);
-        if (!batch || batch->log != read.log || batch->first.epoch != read.segment.epoch ||
-            (read.is_after_damage && !wire::is_authentic(*batch))) {
-            on_damage(read, "a record before byte " + std::to_string(read.file_at) + " of the segment at offset " +
-                                std::to_string(read.segment.offset) + " is damaged");
-        } else if (batch->end() > read.at && !send_batch(link, reader, number, *batch, record.stored_ms)) {
-            return false;
+        const auto batch = wire::read_batch(
+            read.log, record.kind == wire::ScannedRecord::Kind::batch ? record.content : base::ByteView());
+        const bool is_sound = batch && batch->first.epoch == records.span.from.epoch &&
+                              (!read.is_after_damage || wire::is_authentic(*batch));
+        if (is_sound && batch->first >= records.span.to) {
+            read.at = std::max(read.at, records.span.to);
+            read.owes_end = true;
+            return Sent::span;
         }
+        records.data = records.data.subspan(record.bytes);
+        records.file_left -= record.bytes;
+        read.file_at += record.bytes;
+        if (record.kind == wire::ScannedRecord::Kind::ticket)
+            send_ticket(link, number, read, record.content);
+        else if (!is_sound)
+            on_damage(read);
+        else if (batch->end() > std::max(read.at, records.span.from) &&
+                 !send_batch(link, reader, number, *batch, record.stored_ms))
+            return Sent::read_ended;
     }
-    return true;
+    return Sent::data;
 }
 
-void Holder::on_damage(Read& read, const std::string& what) {
-    if (std::exchange(read.is_after_damage, true)) return;
-    ++counters_.damaged;
-    port_.report(Warning{"log " + text_of(read.log) + ": " + what + "; readers ask other holders, or get a gap"});
+void Holder::on_damage(Read& read) {
+    if (!std::exchange(read.is_after_damage, true)) store_.suspect(*store_.find(read.log), read.segment);
 }
 
+void Holder::send_ticket(LinkId link, std::uint64_t number, Read& read, base::ByteView ticket) {
+    if (ticket.empty() || ticket.size() > wire::kAdmissionTicketMax || read.is_seeking) return;
+    if (const std::uint64_t sum = base::checksum(ticket); std::exchange(read.ticket_sum, sum) != sum)
+        links_.send(link, wire::ReadTicket{number, {ticket.begin(), ticket.end()}});
+}
+
+// The first batch of a read is never skipped, because it tells the reader what comes before it.
 bool Holder::send_batch(LinkId link, Reader& reader, std::uint64_t number, const wire::Batch& batch,
                         std::uint64_t stored_ms) {
     Read& read = reader.reads.at(number);
-    if (read.seeks && !is_before(*read.seeks, stored_ms, batch.unix_ms)) {
+    if (read.is_seeking && !is_before_start(read, stored_ms, batch.unix_ms)) {
         send_end(link, reader, number, {});
         return false;
     }
     read.at = batch.end();
     const bool follows = std::exchange(read.sent, read.at) == batch.first;
-    if (read.seeks) return true;
+    if (read.is_seeking) {
+        if (read.log.publisher != self_) read.proof = wire::filtered(batch, {});
+        return true;
+    }
     const wire::Patterns& patterns = reader.open->patterns;
     const auto wanted = std::ranges::count_if(batch.sections, [&](const wire::BatchSection& section) {
         return section.body.empty() || wire::covers(patterns, section.topic);
     });
     if (wanted == 0 && follows && read.log.publisher == self_ && reader.open->role == wire::ReaderRole::subscriber) {
         read.skipped = wire::Span{read.skipped ? read.skipped->from : batch.first, batch.end()};
+        reader.has_skipped = true;
         wait_until(reader.list_at, kListEvery);
         return true;
     }

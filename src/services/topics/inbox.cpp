@@ -5,11 +5,12 @@
 
 namespace grapevine::services::topics {
 
-bool Inbox::take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& before) {
+bool Inbox::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView /*ticket*/,
+                 const wire::LogCursor& before) {
     auto events = wire::read_events(batch, patterns_);
     if (!events) return false;
     std::erase_if(*events, [&](const wire::BatchEvent& event) {
-        return wire::Position{batch.first.epoch, batch.first.offset + event.index} < before.position();
+        return before.done.at({batch.first.epoch, batch.first.offset + event.index}) != nullptr;
     });
     if (events->empty()) return true;
     events_ += events->size();
@@ -59,7 +60,8 @@ void Inbox::rewind(wire::Cursor& cursor) const {
         log.gap_end = entry.before->gap_end;
         if (batch == nullptr || batch->taken == 0) continue;
         const wire::Position first = batch->head.first;
-        log.add({first, {first.epoch, first.offset + batch->events[batch->taken - 1].index + 1}});
+        const wire::Position end{first.epoch, first.offset + batch->events[batch->taken - 1].index + 1};
+        log.done.add({first, end, batch->head.previous_epoch});
     }
 }
 

@@ -50,7 +50,8 @@ private:
         std::size_t bytes = 0;
     };
 
-    [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& before) override;
+    [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
+                            const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override { add({Item(gap), before}); }
     void take(const Complaint& complaint) override { add({Item(complaint), {}}); }
     void take(const CaughtUp& caught_up) override { add({Item(caught_up), {}}); }

@@ -8,7 +8,7 @@ namespace grapevine::services::topics {
 wire::Cursor Keeper::cursor(const base::EndpointId& self) const {
     wire::Cursor cursor;
     for (const auto& [id, log] : store_.logs())
-        if (id.publisher != self) cursor.logs[id].add({{}, log.end()});
+        if (id.publisher != self) cursor.logs[id].done = log.done();
     return cursor;
 }
 
@@ -28,11 +28,12 @@ bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
     return room.has_value();
 }
 
-bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& /*before*/) {
+bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
+                  const wire::LogCursor& /*before*/) {
     const auto log = store_.find_or_add(batch.log);
-    if (!log || batch.first < (*log)->end()) return false;
+    if (!log) return false;
     counters_.kept += batch.count;
-    store_.append(**log, batch, std::move(bytes));
+    store_.append(**log, batch, std::move(bytes), {ticket});
     return true;
 }
 
@@ -45,13 +46,18 @@ void Keeper::take(const Complaint& complaint) {
     port_.report(Warning{"holder " + complaint.holder.short_hex() + ": " + complaint.text});
 }
 
-std::optional<wire::Span> Keeper::kept(const wire::LogId& id) {
+// Only what has expired is coarse here.
+wire::RunSet Keeper::reopen(const wire::LogId& id, wire::Position /*end*/, const wire::RunSet& done) {
+    Log* log = store_.find(id);
+    if (log == nullptr) return done;
+    store_.lower_floor(*log);
+    return log->done();
+}
+
+std::optional<wire::Span> Keeper::synced(const wire::LogId& id) {
     const Log* log = store_.find(id);
-    if (log == nullptr) return std::nullopt;
-    std::vector<wire::Span> spans = log->spans();
-    std::erase_if(spans, [&](const wire::Span& span) { return span.from >= log->written_end; });
-    if (spans.empty() || spans.back().from.epoch != spans.back().to.epoch) return std::nullopt;
-    return wire::Span{spans.back().from, std::min(spans.back().to, log->written_end)};
+    if (log == nullptr) return wire::Span();
+    return log->suspects > 0 ? std::nullopt : std::optional(wire::Span{log->floor, log->first_unwritten()});
 }
 
 }  // namespace grapevine::services::topics

@@ -1,6 +1,12 @@
 #pragma once
 
 // Stores what a keeper's subscription reads, and remembers which logs it had to stop reading for want of room.
+//
+// Rules
+//  1. Each batch is stored with the admission ticket under which it was taken. Readers believe a keeper that this
+//     ticket was valid then, so the events outlive it.
+//  2. It confirms a position to the publisher only when it has synced all that the publisher lists before it, and no
+//     segment of that log is under suspicion.
 
 #include <set>
 
@@ -17,7 +23,7 @@ public:
     Keeper(Port& port, Store& store, Holder& holder, Counters& counters)
         : port_(port), store_(store), holder_(holder), counters_(counters) {}
 
-    // At the ends of the copies in the store.
+    // With all that the store need not fetch.
     [[nodiscard]] wire::Cursor cursor(const base::EndpointId& self) const;
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
 
@@ -25,10 +31,12 @@ public:
 
 private:
     [[nodiscard]] bool follow(const wire::LogId& id, wire::CopyState state) override;
-    [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& before) override;
+    [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
+                            const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override;
     void take(const Complaint& complaint) override;
-    [[nodiscard]] std::optional<wire::Span> kept(const wire::LogId& id) override;
+    [[nodiscard]] wire::RunSet reopen(const wire::LogId& id, wire::Position end, const wire::RunSet& done) override;
+    [[nodiscard]] std::optional<wire::Span> synced(const wire::LogId& id) override;
 
     Port& port_;
     Store& store_;

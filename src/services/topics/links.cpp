@@ -7,6 +7,7 @@ namespace grapevine::services::topics {
 namespace {
 
 constexpr std::size_t kLocalWindowBytes = 256U << 10U;
+constexpr std::size_t kBusyBufferBytes = kLinkBufferBytes + (256U << 10U);  // With a read of the disk behind it.
 // More than a batch and what is gathered before it: the peer does not read our requests.
 constexpr std::size_t kUnwrittenMax = 2 * wire::kBatchBytesMax;
 
@@ -44,6 +45,7 @@ void Links::send(LinkId id, const wire::LogFrame& frame) {
 void Links::send_batch(LinkId id, std::uint64_t read, base::ByteView batch) {
     Link& link = links_.at(id);
     if (link.buffered == 0) link.moved_at = port_.now();
+    if (!has_room(id)) link.out.reserve(kBusyBufferBytes);
     wire::append_batch_frame(link.out, read, batch);
     link.buffered += batch.size();
     buffered_ += batch.size();

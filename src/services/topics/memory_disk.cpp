@@ -10,12 +10,14 @@ DiskResult MemoryDisk::execute(const DiskOp& op) {
     if (op.kind == DiskOp::Kind::list) {
         for (const auto& [path, bytes] : files)
             result.files[path] = bytes.size();
-    } else if (op.kind == DiskOp::Kind::write) {
-        base::Bytes& file = files[op.path];
-        file.resize(std::max<std::size_t>(file.size(), op.at + op.data.size()));
-        std::ranges::copy(op.data, file.data() + op.at);
-    } else if (const auto file = files.find(op.path); file == files.end()) {
+    } else if (op.kind == DiskOp::Kind::write && op.at == 0) {
+        files[op.path] = op.data;
+    } else if (const auto file = files.find(op.path);
+               file == files.end() || (op.kind == DiskOp::Kind::write && file->second.size() < op.at)) {
         result.error = base::Error{base::ErrorCode::not_found, op.path + ": no such file"};
+    } else if (op.kind == DiskOp::Kind::write) {
+        file->second.resize(std::max<std::size_t>(file->second.size(), op.at + op.data.size()));
+        std::ranges::copy(op.data, file->second.data() + op.at);
     } else if (op.kind == DiskOp::Kind::read) {
         const base::ByteView rest = base::ByteView(file->second).subspan(std::min(op.at, file->second.size()));
         const base::ByteView part = rest.first(std::min(op.size, rest.size()));
@@ -23,7 +25,6 @@ DiskResult MemoryDisk::execute(const DiskOp& op) {
     } else {
         base::Bytes bytes = std::move(files.extract(file).mapped());
         if (op.kind == DiskOp::Kind::remove) return result;
-        bytes.resize(op.size);
         bytes.shrink_to_fit();
         files[op.to] = std::move(bytes);
     }

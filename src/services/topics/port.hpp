@@ -33,8 +33,11 @@ struct HolderInfo {
     wire::Holdings holdings;
     std::uint64_t version = 0;  // Changes when it restarts, or shows another admission ticket.
     bool is_remote = false;     // In another mesh.
+    bool is_seed = false;       // It is asked even without logs, because it may know of keepers that are away.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
+
+enum class Cover : std::uint8_t { none, part, all };
 
 class Port {
 public:
@@ -53,12 +56,20 @@ public:
     virtual void report(Report report) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
+    [[nodiscard]] virtual bool is_alone() const = 0;
     // Whether a peer with a session, or this node, has the right to all topics of the pattern. The error is for it.
     [[nodiscard]] virtual base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                            std::string_view pattern) = 0;
-    // Whether the publisher had the right to the topics of a batch that `holder` has sent.
-    [[nodiscard]] virtual bool was_granted(const base::EndpointId& holder, const wire::Batch& batch) = 0;
-    [[nodiscard]] virtual base::ByteView own_ticket() const = 0;
+    // The admission ticket that this node, a member or a holder has now. Empty: none is known.
+    [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& node) const = 0;
+    // The two below judge by the rules of the mesh of `holder`, which is this node or one that it has dialled.
+    // How much of the pattern the holder may publish, or keep.
+    [[nodiscard]] virtual Cover cover(const base::EndpointId& holder, wire::TopicRight right,
+                                      std::string_view pattern) = 0;
+    // Whether the ticket lets the publisher publish this topic, whatever its dates say. Without a topic: whether it is
+    // the publisher's, and of a known authority.
+    [[nodiscard]] virtual bool proves(const base::EndpointId& holder, base::ByteView ticket,
+                                      const base::EndpointId& publisher, std::string_view topic) = 0;
 
 protected:
     ~Port() = default;

@@ -1,25 +1,110 @@
 #include "services/topics/publisher.hpp"
 
 #include <algorithm>
-#include <limits>
+#include <array>
+#include <ranges>
 #include <utility>
+
+#include "base/encoding.hpp"
+#include "base/units.hpp"
 
 namespace grapevine::services::topics {
 
 namespace {
 
+constexpr base::Duration kDuplicateToldEvery = std::chrono::minutes(1);
 constexpr unsigned kEpochRandomBits = 20;
-constexpr std::uint64_t kEpochJumpMax = std::uint64_t{1} << 63U;  // No reader can use up the epochs.
-constexpr wire::Position kBeyondAll{std::numeric_limits<std::uint64_t>::max(), 0};
+constexpr std::uint64_t kEpochJumpMax = std::uint64_t{1} << 63U;  // Neither a reader nor a clock uses up the epochs.
 constexpr std::size_t kBatchOverheadMax = 1024 + wire::kTopicBytesMax;
 
+bool always(const auto& /*event*/) {
+    return true;
+}
+
+std::string_view id_in(const wire::EventHeaders& headers) {
+    const auto id = std::ranges::find(headers, wire::kEventIdHeader, &wire::EventHeaders::value_type::first);
+    return id == headers.end() ? std::string_view() : id->second;
+}
+
 }  // namespace
+
+Publisher::Publisher(const Parts& parts, SubmitOp submit)
+    : config_(parts.config),
+      port_(parts.port),
+      store_(parts.store),
+      state_(parts.state),
+      key_(parts.key),
+      rng_(parts.rng),
+      counters_(parts.counters),
+      submit_(std::move(submit)) {}
+
+void Publisher::load() {
+    for (const auto& [id, log] : store_.logs()) {
+        if (id.publisher != key_.id() || !own_log(id.tenant)) continue;
+        for (const auto& [serial, segment] : log.segments | std::views::reverse)
+            if (segment.has_ids && std::cmp_less_equal(state_.age_ms(segment.stored_ms), base::in_ms(kIdWindow)))
+                id_files_.emplace_back(id.tenant, serial);
+    }
+    read_id_file();
+}
+
+void Publisher::read_id_file() {
+    for (; !id_files_.empty(); id_files_.pop_front()) {
+        Log& log = *logs_.at(id_files_.front().first).log;
+        const Segment* segment = log.segment(id_files_.front().second);
+        if (segment == nullptr) continue;
+        const std::uint64_t size = std::min(segment->written, kSegmentBytesMax + wire::kBatchBytesMax);
+        id_read_ = submit_({.kind = DiskOp::Kind::read, .path = wire::segment_path(log.id, *segment), .size = size});
+        return;
+    }
+}
+
+bool Publisher::on_disk(const DiskResult& result) {
+    if (result.number != id_read_) return false;
+    const std::string tenant = id_files_.front().first;
+    id_files_.pop_front();
+    OwnLog& own = logs_.at(tenant);
+    std::vector<std::tuple<std::string_view, wire::Position, std::uint64_t>> found;
+    for (base::ByteView rest = result.data; !rest.empty();) {
+        const wire::ScannedRecord record = wire::scan_record(own.log->id, rest, rest.size());
+        rest = rest.subspan(record.bytes);
+        const auto batch = wire::read_batch(own.log->id, record.content);
+        if (!batch) continue;
+        for (const wire::BatchEvent& event :
+             wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
+            if (const std::string_view id = wire::id_of(event); !id.empty())
+                found.emplace_back(id, wire::Position{batch->first.epoch, batch->first.offset + event.index},
+                                   state_.own_time(record.stored_ms));
+    }
+    for (const auto& [id, position, stored_ms] : found | std::views::reverse)
+        if (!own.ids.add_oldest(id, position, stored_ms)) {
+            std::erase_if(id_files_, [&](const auto& file) { return file.first == tenant; });
+            break;
+        }
+    read_id_file();
+    return true;
+}
 
 base::Result<Publisher::OwnLog*> Publisher::own_log(std::string_view tenant) {
     if (const auto own = logs_.find(tenant); own != logs_.end()) return &own->second;
     const auto log = store_.find_or_add({key_.id(), std::string(tenant)});
     if (!log) return tl::unexpected(log.error());
-    return &logs_.emplace(tenant, OwnLog{*log}).first->second;
+    return &logs_.emplace(tenant, OwnLog{*log, Copies(**log, state_)}).first->second;
+}
+
+const Copies* Publisher::copies(const wire::LogId& log) const {
+    const auto own = log.publisher == key_.id() ? logs_.find(log.tenant) : logs_.end();
+    return own == logs_.end() ? nullptr : &own->second.copies;
+}
+
+bool Publisher::uses_ids(const wire::LogId& own) const {
+    const auto found = logs_.find(own.tenant);
+    return found != logs_.end() && found->second.uses_ids;
+}
+
+void Publisher::each_log(const std::function<void(const Log&, const Copies&)>& visit) const {
+    for (const auto& [tenant, own] : logs_)
+        visit(*own.log, own.copies);
 }
 
 base::Result<Publisher::OwnLog*> Publisher::admit(std::string_view topic, const wire::EventHeaders& headers,
@@ -29,9 +114,10 @@ base::Result<Publisher::OwnLog*> Publisher::admit(std::string_view topic, const 
     if (copies > kCopiesMax) return base::invalid("copies: at most " + std::to_string(kCopiesMax));
     if (const auto may = port_.may(key_.id(), wire::TopicRight::publish, topic); !may)
         return tl::unexpected(may.error());
-    if (!store_.loaded()) {
+    if (!is_ready()) {
         owes_room_ = true;
-        return tl::unexpected(store_.loaded().error());
+        if (!store_.loaded()) return tl::unexpected(store_.loaded().error());
+        return base::fail(base::ErrorCode::busy, "the event logs are being opened");
     }
     if (bytes + kBatchOverheadMax > config_.retention_bytes && !config_.quotas.contains(wire::tenant_of(topic)))
         return base::invalid("event: " + std::to_string(bytes) + " bytes are more than this node retains of a tenant");
@@ -49,9 +135,51 @@ base::Result<Publisher::OwnLog*> Publisher::admit(std::string_view topic, const 
     return base::fail(base::ErrorCode::busy, "too many events wait for the disk or for keepers");
 }
 
-std::uint64_t Publisher::next_epoch(std::uint64_t last) {
-    const std::uint64_t by_clock = port_.unix_ms() << kEpochRandomBits | rng_.below(1U << kEpochRandomBits);
-    return by_clock > last ? by_clock : last + 1 + rng_.below(std::uint64_t{1} << 32U);
+void Publisher::begin_epoch(OwnLog& own) {
+    if (own.epoch != 0) return;
+    const std::uint64_t last = own.log->highest_epoch;
+    const std::uint64_t by_clock =
+        (port_.unix_ms() << kEpochRandomBits | rng_.below(1U << kEpochRandomBits)) % kEpochJumpMax;
+    own.log->highest_epoch = own.epoch = by_clock > last ? by_clock : last + 1 + rng_.below(std::uint64_t{1} << 32U);
+}
+
+// An original does not count if it was lost to damage, or was dropped before it had its copies.
+std::optional<wire::Position> Publisher::original_of(OwnLog& own, std::string_view id) {
+    const auto position = id.empty() ? std::nullopt : own.ids.find(id, state_.now_ms());
+    if (position && *position < own.dropped_until) return std::nullopt;
+    if (!position || *position < own.log->floor || *position >= own.log->end) return position;
+    const Extent* extent = own.log->extent_after(*position);
+    return extent != nullptr && extent->from <= *position ? position : std::nullopt;
+}
+
+// Its content is not compared, so an id that is used twice by mistake must not go unnoticed.
+void Publisher::note_duplicate(OwnLog& own, std::string_view id) {
+    ++counters_.duplicates;
+    if (own.told_of_duplicate && port_.now() - *own.told_of_duplicate < kDuplicateToldEvery) return;
+    own.told_of_duplicate = port_.now();
+    port_.report(Warning{"tenant " + own.log->id.tenant + ": the event with the id '" +
+                         base::printable(id, wire::kEventIdBytesMax) +
+                         "' is not stored again, because an earlier one had that id"});
+}
+
+wire::Position Publisher::add(OwnLog& own, std::string_view topic, const wire::EventHeaders& headers,
+                              base::ByteView payload) {
+    if (own.owes_marker || own.batch.count() == wire::kBatchEventsMax ||
+        own.batch.bytes() + payload.size() > kBatchBytesWanted)
+        seal(own);
+    begin_epoch(own);
+    if (own.batch.count() == 0) {
+        own.unix_ms = port_.unix_ms();
+        unsealed_.insert(own.log->id.tenant);
+    }
+    const wire::Position position{own.epoch, own.log->end.offset + own.batch.count()};
+    own.batch.add(topic, headers, payload);
+    if (const std::string_view id = id_in(headers); !id.empty()) {
+        own.ids.add_newest(id, position, state_.now_ms());
+        own.has_ids = own.uses_ids = true;
+    }
+    ++counters_.published;
+    return position;
 }
 
 base::Result<wire::Position> Publisher::publish(std::string_view topic, const wire::EventHeaders& headers,
@@ -62,61 +190,74 @@ base::Result<wire::Position> Publisher::publish(std::string_view topic, const wi
         return tl::unexpected(admitted.error());
     }
     OwnLog& own = **admitted;
-    if (own.epoch == 0) own.epoch = next_epoch(own.log->highest_epoch);
-    if (own.batch.count() == wire::kBatchEventsMax || own.batch.bytes() + payload.size() > kBatchBytesWanted) seal(own);
-    if (own.batch.count() == 0) {
-        own.unix_ms = port_.unix_ms();
-        unsealed_.insert(own.log->id.tenant);
-    }
-    const wire::Position position{own.epoch, own.log->end().offset + own.batch.count()};
-    own.batch.add(topic, headers, payload);
-    if (ack && ack->copies == 0) own.for_disk.push_back({position, *ack});
-    if (ack && ack->copies > 0) own.for_copies.push_back({position, *ack, std::string(topic)});
-    ++counters_.published;
+    const auto original = original_of(own, id_in(headers));
+    const wire::Position position = original ? *original : add(own, topic, headers, payload);
+    if (original) note_duplicate(own, id_in(headers));
+    if (!ack) return position;
+    if (original) unsealed_.insert(own.log->id.tenant);  // It may be safe already.
+    own.copies.want(ack->copies);
+    std::deque<Unacknowledged>& awaited = ack->copies == 0 ? own.for_disk : own.for_copies;
+    awaited.insert(
+        original ? std::ranges::upper_bound(awaited, position, {}, &Unacknowledged::position) : awaited.end(),
+        {position, *ack, std::string(ack->copies == 0 ? std::string_view() : topic)});
     return position;
 }
 
+void Publisher::append(OwnLog& own, std::uint32_t count) {
+    const wire::Position end = own.log->end;
+    base::Bytes bytes = own.batch.seal(key_, {own.log->id, {own.epoch, end.offset}, count, end.epoch, own.unix_ms});
+    const wire::Batch batch = *wire::read_batch(own.log->id, bytes);
+    own.copies.on_appended(batch);
+    store_.append(*own.log, batch, std::move(bytes), {.has_ids = std::exchange(own.has_ids, false)});
+}
+
 void Publisher::seal(OwnLog& own) {
-    if (own.batch.count() == 0) return;
-    const wire::Position end = own.log->end();
-    const wire::BatchHead head{own.log->id, {own.epoch, end.offset}, own.batch.count(), end.epoch, own.unix_ms};
-    base::Bytes bytes = own.batch.seal(key_, head, port_.own_ticket());
-    const wire::Batch batch = *wire::read_batch(bytes);
-    store_.append(*own.log, batch, std::move(bytes));
+    if (own.batch.count() > 0) append(own, own.batch.count());
+    if (!std::exchange(own.owes_marker, false)) return;
+    own.epoch = 0;
+    begin_epoch(own);
+    own.unix_ms = port_.unix_ms();
+    append(own, 1);
 }
 
 void Publisher::run() {
-    for (const std::string& tenant : std::exchange(unsealed_, {}))
+    for (const std::string& tenant : std::exchange(unsealed_, {})) {
         seal(logs_.at(tenant));
-    if (store_.loaded() && std::exchange(owes_room_, false)) port_.report(PublishRoom{});
+        acknowledge(logs_.at(tenant));
+    }
+    if (is_ready() && std::exchange(owes_room_, false)) port_.report(PublishRoom{});
 }
 
-void Publisher::fail_before(std::deque<Unacknowledged>& awaited, wire::Position end, const base::Error& error) {
+void Publisher::fail_if(std::deque<Unacknowledged>& awaited, const std::function<bool(const Unacknowledged&)>& fails,
+                        const base::Error& error) {
     Acknowledged failed{{}, error};
-    for (; !awaited.empty() && awaited.front().position < end; awaited.pop_front())
-        failed.tokens.push_back(awaited.front().ack.token);
+    std::erase_if(awaited, [&](const Unacknowledged& event) {
+        if (!fails(event)) return false;
+        failed.tokens.push_back(event.ack.token);
+        return true;
+    });
     if (!failed.tokens.empty()) port_.report(std::move(failed));
 }
 
 void Publisher::acknowledge(OwnLog& own) {
     Acknowledged done;
-    for (; !own.for_disk.empty() && own.for_disk.front().position < own.log->written_end; own.for_disk.pop_front())
+    const wire::Position written = std::min(own.log->end, own.log->first_unwritten());
+    for (; !own.for_disk.empty() && own.for_disk.front().position < written; own.for_disk.pop_front())
         done.tokens.push_back(own.for_disk.front().ack.token);
-    wire::Position kept;
-    for (const auto& [keeper, copy] : own.copies)
-        kept = std::max(kept, copy.span.to);
-    const auto end =
-        std::ranges::lower_bound(own.for_copies, std::min(kept, own.log->written_end), {}, &Unacknowledged::position);
-    const auto is_safe = [&](const Unacknowledged& event) {
-        const auto copies = std::ranges::count_if(own.copies, [&](const auto& entry) {
-            const Copy& copy = entry.second;
-            return std::max(copy.span.from, copy.since) <= event.position && event.position < copy.span.to &&
-                   wire::covers(copy.patterns, event.topic);
-        });
-        if (copies >= event.ack.copies) done.tokens.push_back(event.ack.token);
-        return copies >= event.ack.copies;
-    };
-    own.for_copies.erase(std::remove_if(own.for_copies.begin(), end, is_safe), end);
+    if (!own.for_copies.empty()) {
+        const wire::Position kept = std::min(own.copies.reached_by(1), written);
+        const auto end = std::ranges::lower_bound(own.for_copies, kept, {}, &Unacknowledged::position);
+        std::array<std::optional<wire::Position>, kCopiesMax + 1> reached;
+        const auto is_safe = [&](const Unacknowledged& event) {
+            auto& until = reached.at(event.ack.copies);
+            if (!until) until = own.copies.reached_by(event.ack.copies);
+            if (event.position >= *until || own.copies.count(event.position, event.topic) < event.ack.copies)
+                return false;
+            done.tokens.push_back(event.ack.token);
+            return true;
+        };
+        own.for_copies.erase(std::remove_if(own.for_copies.begin(), end, is_safe), end);
+    }
     if (!done.tokens.empty()) port_.report(std::move(done));
     const auto pay = [&](bool& owes, bool has_room) {
         if ((has_room || own.log->error) && std::exchange(owes, false)) port_.report(PublishRoom{});
@@ -125,67 +266,74 @@ void Publisher::acknowledge(OwnLog& own) {
     pay(own.owes_room_for_copies, own.for_copies.size() <= kAwaitedMax / 2);
 }
 
+// A keeper confirms all that this node has, so an event that it no longer has must not wait for that.
 void Publisher::on_changed(const Log& log, Store::Change change) {
     if (change == Store::Change::appended || log.id.publisher != key_.id()) return;
     const auto found = logs_.find(log.id.tenant);
     if (found == logs_.end()) return;
     OwnLog& own = found->second;
     acknowledge(own);
+    if (change == Store::Change::written || change == Store::Change::cleared) return;
     if (change == Store::Change::failed) {
-        fail_before(own.for_disk, kBeyondAll, *log.error);
-        fail_before(own.for_copies, kBeyondAll, *log.error);
-    } else if (change == Store::Change::expired) {
-        fail_before(own.for_copies, log.segments.front().end(),
-                    {base::ErrorCode::failed, "the event has expired before enough keepers had it"});
-        acknowledge(own);
+        fail_if(own.for_disk, always<Unacknowledged>, *log.error);
+        fail_if(own.for_copies, always<Unacknowledged>, *log.error);
     }
+    if (change == Store::Change::expired && own.copies.reached_by(own.copies.wanted()) < log.floor)
+        own.dropped_until = log.floor;
+    const auto is_gone = [&](const Unacknowledged& event) {
+        const Extent* extent = log.extent_after(event.position);
+        return event.position < log.end && (extent == nullptr || extent->from > event.position);
+    };
+    const std::string fate = change == Store::Change::expired ? "has expired" : "was damaged";
+    fail_if(own.for_copies, is_gone, {base::ErrorCode::failed, "the event " + fate + " before enough keepers had it"});
+    acknowledge(own);
 }
 
 void Publisher::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
     const auto found = logs_.find(kept.tenant);
     if (found == logs_.end()) return;
-    auto& copies = found->second.copies;
-    if (!copies.contains(keeper) && copies.size() >= 2 * kCopiesMax)
-        copies.erase(std::ranges::min_element(copies, {}, [](const auto& entry) { return entry.second.span.to; }));
-    Copy& copy = copies.try_emplace(keeper, Copy{patterns}).first->second;
-    if (std::exchange(copy.patterns, patterns) != patterns) copy.since = kept.span.to;
-    if (kept.span.from < kept.span.to) copy.span = kept.span;
+    found->second.copies.on_kept(keeper, patterns, kept.span);
     acknowledge(found->second);
+    store_.review_expiry();
+}
+
+void Publisher::forget_keeper(const base::EndpointId& keeper) {
+    for (auto& [tenant, own] : logs_) {
+        own.copies.forget(keeper);
+        acknowledge(own);
+    }
+    store_.review_expiry();
 }
 
 void Publisher::withdraw(std::uint64_t client) {
-    Acknowledged failed{{}, base::Error{base::ErrorCode::failed, "its client has gone"}};
     for (auto& [tenant, own] : logs_) {
-        const auto erased = std::erase_if(own.for_copies, [&](const Unacknowledged& event) {
-            if (event.ack.client == client) failed.tokens.push_back(event.ack.token);
-            return event.ack.client == client;
-        });
-        if (erased > 0) acknowledge(own);
+        fail_if(own.for_copies, [&](const Unacknowledged& event) { return event.ack.client == client; },
+                {base::ErrorCode::failed, "its client has gone"});
+        acknowledge(own);
     }
-    if (!failed.tokens.empty()) port_.report(std::move(failed));
 }
 
 bool Publisher::on_read(const std::string& tenant, wire::Position position) {
-    if (store_.find({key_.id(), tenant}) == nullptr) return true;
-    OwnLog& own = **own_log(tenant);
-    if (own.epoch != 0 && position.epoch == own.epoch) return position.offset <= own.log->end().offset;
-    if (position.epoch <= std::max(own.epoch, own.log->highest_epoch) || position.epoch >= kEpochJumpMax) return true;
-    if (own.epoch != 0 && own.jumps++ >= kEpochJumpsMax) return true;
+    const auto found = logs_.find(tenant);
+    if (found == logs_.end()) return true;
+    OwnLog& own = found->second;
+    own.was_read = true;
+    if (own.epoch != 0 && position.epoch == own.epoch) return position.offset <= own.log->end.offset;
+    if (position.epoch <= own.log->highest_epoch || position.epoch >= kEpochJumpMax) return true;
+    if (own.jumps++ >= kEpochJumpsMax) return true;
     own.log->highest_epoch = position.epoch;
-    if (own.epoch == 0) return true;
-    seal(own);
-    own.epoch = 0;
-    const std::string text = "a reader has seen a later epoch, so this log was restored while the clock was behind";
-    port_.report(Warning{"log " + text_of(own.log->id) + ": " + text + "; it begins a new epoch"});
-    fail_before(own.for_copies, kBeyondAll, {base::ErrorCode::failed, text});
-    acknowledge(own);
+    own.owes_marker = true;
+    unsealed_.insert(tenant);
+    port_.report(Warning{"log " + text_of(own.log->id) +
+                         ": a reader has seen a later epoch, so this log was restored, was cloned or has lost its end; "
+                         "it goes on above that"});
     return true;
 }
 
 void Publisher::abandon(const base::Error& error) {
     for (auto& [tenant, own] : logs_) {
-        fail_before(own.for_disk, kBeyondAll, error);
-        fail_before(own.for_copies, kBeyondAll, error);
+        fail_if(own.for_disk, always<Unacknowledged>, error);
+        fail_if(own.for_copies, always<Unacknowledged>, error);
     }
 }
 

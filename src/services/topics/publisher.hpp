@@ -6,12 +6,15 @@
 //  1. The events of one turn become one batch, at its end. No timer waits for more.
 //  2. A log gets a new epoch with its first event after each start, because nothing proves that the disk has the log's
 //     true end: it may have lost a write, or be restored from a backup. An epoch is the time in milliseconds, followed
-//     by 20 random bits. If that is not above the last epoch, it is that one plus 32 random bits.
-//  3. A reader that has seen a higher epoch makes the log begin another one above it, at most kEpochJumpsMax times.
-//     That happens after a restore if the clock is behind.
+//     by 20 random bits. If that is not above the last epoch, it is that one plus 32 random bits. So the clock only
+//     suggests an order for the branches of a restored log; readers get both in any case.
+//  3. A reader that has seen a higher epoch makes the log go on above it, with a restore marker, at most kEpochJumpsMax
+//     times. Otherwise its events could lie within a coarse run of that reader.
 //  4. Publishing is refused as `busy` while kUnwrittenBytesMax of the log, or kAwaitedMax events, wait for the disk. An
 //     event that needs copies is also refused while so many wait for keepers. PublishRoom follows.
-//  5. What a keeper had before its patterns changed does not count as a copy: it may lack the new topics.
+//  5. An event whose id is known (event_ids.hpp) is not written again. It is acknowledged as the first one would be.
+//     Readers get events with ids only when they are on disk, or a crash would make this node forget an id that they
+//     have.
 
 #include <cstdint>
 #include <deque>
@@ -23,6 +26,8 @@
 
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
+#include "services/topics/copies.hpp"
+#include "services/topics/event_ids.hpp"
 #include "services/topics/store.hpp"
 
 namespace grapevine::services::topics {
@@ -30,7 +35,6 @@ namespace grapevine::services::topics {
 inline constexpr std::size_t kBatchBytesWanted = 48U << 10U;  // Within the first window of a stream.
 inline constexpr std::uint64_t kUnwrittenBytesMax = 8U << 20U;
 inline constexpr std::size_t kAwaitedMax = 65536;  // Of one log.
-inline constexpr std::uint32_t kCopiesMax = 16;
 inline constexpr int kEpochJumpsMax = 4;
 
 // Asks for an Acknowledged with this token, when the event is on this node's disk and on those of `copies` keepers.
@@ -42,26 +46,42 @@ struct AckRequest {
 
 class Publisher {
 public:
-    // All outlive this.
-    Publisher(const Config& config, Port& port, Store& store, const base::SecretKey& key, base::Rng& rng,
-              Counters& counters)
-        : config_(config), port_(port), store_(store), key_(key), rng_(rng), counters_(counters) {}
+    struct Parts {  // All outlive the publisher.
+        const Config& config;
+        Port& port;
+        Store& store;
+        StateFile& state;
+        const base::SecretKey& key;
+        base::Rng& rng;
+        Counters& counters;
+    };
+    Publisher(const Parts& parts, SubmitOp submit);
+
+    // When the store is loaded. It reads the ids of the newest events.
+    void load();
+    // False: the operation was not one of these.
+    bool on_disk(const DiskResult& result);
 
     // Errors: invalid, denied (no grant), exhausted (quota, full disk), failed (disk), busy (rule 4).
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<AckRequest> ack);
 
     void on_changed(const Log& log, Store::Change change);
-    // An empty span says only that the keeper reads with these patterns.
     void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
+    void forget_keeper(const base::EndpointId& keeper);
     // Nobody waits for the copies of this client's events any more. They are acknowledged with an error.
     void withdraw(std::uint64_t client);
     // A reader is at this position of an own log. False: no event can ever have been there.
     [[nodiscard]] bool on_read(const std::string& tenant, wire::Position position);
     // Acknowledges all that waits, with this error.
     void abandon(const base::Error& error);
+    // Null: it is no own log.
+    [[nodiscard]] const Copies* copies(const wire::LogId& log) const;
+    [[nodiscard]] bool uses_ids(const wire::LogId& own) const;
+    [[nodiscard]] bool was_read(const wire::LogId& own) const { return logs_.at(own.tenant).was_read; }
+    void each_log(const std::function<void(const Log&, const Copies&)>& visit) const;
 
-    [[nodiscard]] bool has_work() const { return !unsealed_.empty() || (owes_room_ && store_.loaded()); }
+    [[nodiscard]] bool has_work() const { return !unsealed_.empty() || (owes_room_ && is_ready()); }
     void run();
 
 private:
@@ -70,39 +90,50 @@ private:
         AckRequest ack;
         std::string topic{};  // If it needs copies.
     };
-    struct Copy {
-        wire::Patterns patterns;
-        wire::Span span{};
-        wire::Position since{};  // Rule 5.
-    };
     struct OwnLog {
         Log* log = nullptr;
+        Copies copies;
         std::uint64_t epoch = 0;  // 0: it has not begun.
         int jumps = 0;
-        bool owes_room = false, owes_room_for_copies = false;
+        bool owes_room = false, owes_room_for_copies = false, owes_marker = false;
         wire::BatchBuilder batch{};
-        std::uint64_t unix_ms = 0;  // Of the batch.
-        std::deque<Unacknowledged> for_disk{}, for_copies{};
-        std::map<base::EndpointId, Copy> copies{};
+        std::uint64_t unix_ms = 0;                // Of the batch.
+        bool has_ids = false;                     // Likewise.
+        bool uses_ids = false, was_read = false;  // Since the start.
+        EventIds ids{};
+        wire::Position dropped_until{};
+        std::optional<base::TimePoint> told_of_duplicate{};
+        std::deque<Unacknowledged> for_disk{}, for_copies{};  // By position.
     };
 
+    [[nodiscard]] bool is_ready() const { return store_.loaded() && id_files_.empty(); }
     base::Result<OwnLog*> admit(std::string_view topic, const wire::EventHeaders& headers, std::size_t bytes,
                                 std::uint32_t copies);
     base::Result<OwnLog*> own_log(std::string_view tenant);
-    [[nodiscard]] std::uint64_t next_epoch(std::uint64_t last);
+    [[nodiscard]] std::optional<wire::Position> original_of(OwnLog& own, std::string_view id);
+    void note_duplicate(OwnLog& own, std::string_view id);
+    wire::Position add(OwnLog& own, std::string_view topic, const wire::EventHeaders& headers, base::ByteView payload);
+    void begin_epoch(OwnLog& own);
+    void append(OwnLog& own, std::uint32_t count);
     void seal(OwnLog& own);
     void acknowledge(OwnLog& own);
-    void fail_before(std::deque<Unacknowledged>& awaited, wire::Position end, const base::Error& error);
+    void fail_if(std::deque<Unacknowledged>& awaited, const std::function<bool(const Unacknowledged&)>& fails,
+                 const base::Error& error);
+    void read_id_file();
 
     const Config& config_;
     Port& port_;
     Store& store_;
+    StateFile& state_;
     const base::SecretKey& key_;
     base::Rng& rng_;
     Counters& counters_;
+    SubmitOp submit_;
     std::map<std::string, OwnLog, std::less<>> logs_;  // By tenant.
     std::set<std::string> unsealed_;
-    bool owes_room_ = false;  // When the store is loaded.
+    bool owes_room_ = false;                                      // When it is ready.
+    std::deque<std::pair<std::string, std::uint64_t>> id_files_;  // Tenants and serials; the first is being read.
+    std::uint64_t id_read_ = 0;
 };
 
 }  // namespace grapevine::services::topics

@@ -83,6 +83,11 @@ void Sleepers::on_closed(LinkId link, const LinkEnd& /*end*/) {
     start_due();
 }
 
+bool Sleepers::is_waking() const {
+    return std::ranges::any_of(waking_,
+                               [](const auto& entry) { return entry.second.at && entry.second.backoff == kRetryMin; });
+}
+
 void Sleepers::on_deadline() {
     if (!deadline_ || *deadline_ > port_.now()) return;
     for (const auto& [link, peer] : std::map(calls_)) {

@@ -29,6 +29,8 @@ public:
     void on_changed(const std::string& tenant);
     void on_reachable(const base::EndpointId& peer);
     void forget(const base::EndpointId& peer);
+    // Whether a reader that answers is still to be woken.
+    [[nodiscard]] bool is_waking() const;
     void on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 

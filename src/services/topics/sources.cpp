@@ -6,10 +6,18 @@
 
 namespace grapevine::services::topics {
 
-std::optional<wire::Position> Holding::next(wire::Position from) const {
-    from = std::max(from, lacks_until);
-    const auto span = std::ranges::find_if(spans, [&](const wire::Span& one) { return one.to > from; });
-    return span == spans.end() ? std::nullopt : std::optional(std::max(span->from, from));
+void Holding::lack(const wire::Span& span) {
+    lacks.add({span.from, span.to});
+    lacks.limit(2 * wire::kListedSpansMax);
+}
+
+void Holding::note_sent(const wire::Run& batch) {
+    sent = batch.to;
+    end = std::max(end, batch.to);
+    if (!spans.empty() && batch.to <= spans.back().to) return;
+    if (spans.empty() || (spans.back().to < batch.previous_end() && spans.size() < 2 * wire::kListedSpansMax))
+        spans.push_back({batch.from, {}});
+    spans.back().to = batch.to;
 }
 
 Sources::Sources(Port& port, Links& links, LinkOwner& owner, Listener& listener, const base::EndpointId& self,
@@ -49,7 +57,8 @@ std::vector<Source*> Sources::of(const base::EndpointId& publisher) {
 void Sources::set(const HolderInfo& holder) {
     HolderInfo info = holder;
     if (!info.holdings.keeps.may_match(open_.patterns)) info.holdings.keeps = {};
-    const bool is_relevant = !info.holdings.keeps.empty() || info.holdings.publishes.may_match(open_.patterns);
+    const bool is_relevant = (info.is_seed && open_.role != wire::ReaderRole::keeper) || !info.holdings.keeps.empty() ||
+                             info.holdings.publishes.may_match(open_.patterns);
     if (!is_relevant || (open_.role == wire::ReaderRole::keeper && info.id == self_)) return remove(info.id);
     if (!sources_.contains(info.id) && sources_.size() >= kSourcesMax) return;
     const auto [entry, is_added] = sources_.try_emplace(info.id, Source{info});
@@ -112,6 +121,7 @@ void Sources::unlink(Source& source) {
 void Sources::lose(Source& source) {
     unlink(source);
     source.is_listed = false;
+    source.away.clear();
     source.answered = 0;
     if (!source.forget_at) source.forget_at = port_.now() + kReturnPatience;
 }
@@ -145,9 +155,15 @@ void Sources::on_heard(Source& source) {
 }
 
 void Sources::on_list_end(Source& source, const wire::ListEnd& end) {
-    if (source.state == Source::State::listing) source.state = Source::State::open;
+    if (source.state == Source::State::listing) {
+        source.state = Source::State::open;
+        std::erase_if(source.logs, [&](const auto& entry) { return entry.second.link != source.link.value; });
+    }
     source.answered = std::min(end.survey, survey_);
-    source.keeps_all = end.keeps_all && source.keeps();
+    source.away = end.away;
+    source.keeps_all = end.keeps_all && source.keeps() && std::ranges::all_of(open_.patterns, [&](const auto& pattern) {
+                           return port_.cover(source.info.id, wire::TopicRight::keep, pattern) == Cover::all;
+                       });
     source.is_listed = true;
     source.is_given_up = false;
     source.forget_at.reset();
@@ -247,12 +263,14 @@ void Sources::tend(Source& source, std::size_t& waiting) {
         return;
     } else {
         const bool can_sleep = !source.info.is_remote;
-        const bool is_unused = source.reads == 0 && (open_.role == wire::ReaderRole::inspector || is_vouched(source));
+        const bool is_unused = source.reads.empty() && (open_.role == wire::ReaderRole::inspector ||
+                                                        is_vouched(source) || source.info.holdings.all().empty());
         const bool makes_room =
             waiting > 0 && !source.keeps() &&
             (has_come(source.opened_at + kTurn) || (can_sleep && has_come(source.heard_at + kRetryMin)));
+        const base::Duration quiet = kParkAfter * static_cast<std::int64_t>(1 + source.logs.size() / kLogsPerParkAfter);
         if (!makes_room && !(is_unused && has_come(source.heard_at + kRetryMin)) &&
-            !(can_sleep && has_come(source.heard_at + kParkAfter)))
+            !(can_sleep && has_come(source.heard_at + quiet)))
             return;
         if (waiting > 0) --waiting;
         links_.send(source.link, wire::Park{});

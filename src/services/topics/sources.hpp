@@ -6,6 +6,7 @@
 //  1. At most kLinksMax are linked at a time. Keepers are dialled first, and get at most half. If others wait, a link
 //     is parked as soon as it has been open for kTurn, or is quiet and can sleep.
 //  2. A link on which nothing has come for kParkAfter is parked, if its holder can wake this node (sleepers.hpp).
+//     The next link lists all logs again, so the wait is as long again for each kLogsPerParkAfter of them.
 //  3. A subscriber does not need the publishers that a keeper follows. It only *audits* them, to notice a keeper that
 //     withholds the newest events: kAuditBurst at first, then one every kAuditEvery, and only if their logs have
 //     changed.
@@ -32,6 +33,7 @@ inline constexpr std::size_t kLinksMax = 96;  // Of one subscription; a node dia
 inline constexpr int kAuditBurst = 8;
 inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
 inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
+inline constexpr std::size_t kLogsPerParkAfter = 32;  // Their listing is about as large as a handshake.
 inline constexpr base::Duration kTurn = std::chrono::seconds(5);
 inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);  // Until publishers are dialled in any case.
 inline constexpr base::Duration kAnswerPatience = std::chrono::seconds(10);  // As long as a handshake may take.
@@ -43,11 +45,16 @@ struct Holding {
     wire::Position end{};
     wire::CopyState state = wire::CopyState::idle;
     bool is_partial = false;
-    wire::Position lacks_until{};     // It has shown that it has nothing usable before this, whatever it lists.
+    std::uint64_t revision = 0;
+    wire::RunSet lacks{};             // It has shown that it has nothing usable here, whatever it lists.
     base::TimePoint avoided_until{};  // It did not send what others had.
+    wire::Position sent{};            // The end of the last batch that came from it.
+    wire::Position confirmed{};       // To its publisher, by this keeper.
+    std::uint64_t link = 0;           // On which it was listed last.
 
-    // The first position from `from` on at which it has an event.
-    [[nodiscard]] std::optional<wire::Position> next(wire::Position from) const;
+    void lack(const wire::Span& span);
+    // The batch may be newer than the listing.
+    void note_sent(const wire::Run& batch);
 };
 
 struct Source {
@@ -59,9 +66,11 @@ struct Source {
     bool is_listed = false;  // Its listing is whole, and it will tell of changes.
     bool is_gone = false;    // From the directory.
     bool keeps_all = false;
+    bool has_partial = false;  // Of its logs, at some time.
     std::map<wire::LogId, Holding> logs{};
-    std::size_t reads = 0;  // On its link.
-    std::string error{};    // Why it is not listed.
+    std::vector<base::EndpointId> away{};  // Keepers, by its word.
+    std::set<std::uint64_t> reads{};       // On its link.
+    std::string error{};                   // Why it is not listed.
 
     bool is_due = false;     // Its link should be opened.
     bool is_needed = false;  // Also if it would only be audited.
@@ -70,7 +79,7 @@ struct Source {
     std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
-    base::Duration backoff = kRetryMin;
+    base::Duration backoff = kRetryMin, shunned_for{};
     base::Duration round_trip{};  // That its last listing took.
 
     [[nodiscard]] bool keeps() const { return !info.holdings.keeps.empty(); }

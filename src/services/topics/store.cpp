@@ -3,62 +3,26 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hashes.hpp"
+
 namespace grapevine::services::topics {
 
 namespace {
 
 constexpr std::uint64_t kWriteBytesMax = 4U << 20U;  // So that another tenant's write does not wait for long.
-constexpr std::uint64_t kSegmentsPerLog = 16;        // So much of a log expires at a time.
-constexpr base::Duration kRatePeriod = std::chrono::seconds(10);
+constexpr std::uint64_t kRetentionParts = 16;        // So much of a log expires at a time.
+constexpr std::uint64_t kTicketCopies = 2;           // One flipped bit must not void a whole segment.
 
 }  // namespace
 
-std::string text_of(const wire::LogId& log) {
-    return log.tenant + " of " + log.publisher.short_hex();
-}
-
-// Over a sliding window, which takes the events of the period before as evenly spread.
-std::uint64_t events_per_minute(const TopicCount& count, base::TimePoint now) {
-    const std::int64_t periods = now.time_since_epoch() / kRatePeriod - count.period;
-    const double left = 1 - std::chrono::duration<double>(now.time_since_epoch() % kRatePeriod) / kRatePeriod;
-    const auto in = static_cast<double>(count.in_period), before = static_cast<double>(count.before_period);
-    const double events = periods == 0 ? in + left * before : periods == 1 ? left * in : 0;
-    return static_cast<std::uint64_t>(events * static_cast<double>(std::chrono::minutes(1) / kRatePeriod));
-}
-
-std::vector<wire::Span> Log::spans() const {
-    std::vector<wire::Span> all;
-    for (const Segment& segment : segments) {
-        if (segment.bytes == 0) continue;
-        if (all.empty() || all.back().to != segment.first) all.push_back({segment.first, {}});
-        all.back().to = segment.end();
-    }
-    if (all.size() <= wire::kListedSpansMax) return all;
-    const auto first = all.end() - wire::kListedSpansMax;
-    first->from = all.front().from;
-    return {first, all.end()};
-}
-
-const Segment* Log::segment_after(wire::Position position) const {
-    if (position >= written_end) return nullptr;
-    auto it = std::ranges::upper_bound(segments, position, {}, &Segment::end);
-    it = std::find_if(it, segments.end(), [](const Segment& segment) { return segment.written > 0; });
-    return it == segments.end() ? nullptr : &*it;
-}
-
-Segment* Log::segment_at(wire::Position first) {
-    const auto it = std::ranges::lower_bound(segments, first, {}, &Segment::first);
-    return it == segments.end() || it->first != first ? nullptr : &*it;
-}
-
-Store::Store(const Config& config, Port& port, const base::EndpointId& self, Counters& counters, SubmitOp submit,
-             OnChange changed)
-    : config_(config),
-      port_(port),
+Store::Store(const Parts& parts, const base::EndpointId& self, SubmitOp submit)
+    : config_(parts.config),
+      port_(parts.port),
+      state_(parts.state),
+      counters_(parts.counters),
+      listener_(parts.listener),
       self_(self),
-      counters_(counters),
       submit_(std::move(submit)),
-      changed_(std::move(changed)),
       loaded_(base::fail(base::ErrorCode::busy, "the event logs are being opened")) {}
 
 Log* Store::find(const wire::LogId& id) {
@@ -79,12 +43,15 @@ base::Result<Log*> Store::find_or_add(const wire::LogId& id) {
 }
 
 void Store::forget_if_empty(const wire::LogId& id) {
-    const auto log = logs_.find(id);
-    if (log == logs_.end() || !log->second.segments.empty() || log->second.copy != wire::CopyState::idle) return;
-    if (id.publisher == self_) return;
-    topics_counted_ -= log->second.topics.size();
+    const auto found = logs_.find(id);
+    if (found == logs_.end() || id.publisher == self_) return;
+    Log& log = found->second;
+    if (!log.segments.empty() || log.tombstone || log.suspects > 0 || log.copy != wire::CopyState::idle) return;
+    if (log.error) port_.report(LogTrouble{text_of(id), ""});
+    topics_counted_ -= log.topics.size();
     if (--tenants_.at(id.tenant).logs == 0) tenants_.erase(id.tenant);
-    logs_.erase(log);
+    auto forgotten = logs_.extract(found);
+    if (forgotten.mapped().end != wire::Position()) listener_.on_changed(forgotten.mapped(), Change::forgotten);
 }
 
 base::Status Store::has_room(const Log& log, std::uint64_t bytes) const {
@@ -95,24 +62,17 @@ base::Status Store::has_room(const Log& log, std::uint64_t bytes) const {
                                                       std::to_string(quota->second) + " bytes is used up");
 }
 
-void Store::submit(DiskOp op, const Segment& segment) {
-    const Pending pending{op.kind, segment.log, segment.first};
-    op.path = wire::segment_path(segment);
-    pending_.emplace(submit_(std::move(op)), pending);
+void Store::submit(Purpose purpose, DiskOp op, const Log& log, const wire::SegmentName& name) {
+    op.path = wire::segment_path(log.id, name);
+    Pending pending{purpose, {log.id, name.serial}, op.path, name, op.size};
+    pending_.emplace(submit_(std::move(op)), std::move(pending));
 }
 
 void Store::warn(const wire::LogId& log, const std::string& text) {
     port_.report(Warning{"log " + text_of(log) + ": " + text});
 }
 
-void Store::resize(Log& log, Segment& segment, std::uint64_t bytes) {
-    log.bytes += bytes - segment.bytes;
-    tenants_.at(log.id.tenant).bytes += bytes - segment.bytes;
-    segment.bytes = bytes;
-}
-
 void Store::count_topics(Log& log, const wire::Batch& batch) {
-    const std::int64_t period = port_.now().time_since_epoch() / kRatePeriod;
     for (const wire::BatchSection& section : batch.sections) {
         auto found = log.topics.find(section.topic);
         if (found == log.topics.end()) {
@@ -120,48 +80,82 @@ void Store::count_topics(Log& log, const wire::Batch& batch) {
             found = log.topics.emplace(section.topic, TopicCount{}).first;
             ++topics_counted_;
         }
-        TopicCount& count = found->second;
-        if (count.period != period) count.before_period = count.period + 1 == period ? count.in_period : 0;
-        count.in_period = (count.period == period ? count.in_period : 0) + section.count;
-        count.period = period;
-        count.events += section.count;
-        count.bytes += section.events.size();
+        found->second.add(section, port_.now());
     }
 }
 
-Segment& Store::segment_for(Log& log, const wire::Batch& batch, std::uint64_t bytes) {
-    if (!log.segments.empty() && log.segments.back().state == Segment::State::open) {
-        Segment& last = log.segments.back();
-        const std::uint64_t share = config_.retention_bytes / kSegmentsPerLog / tenants_.at(log.id.tenant).logs;
-        if (last.end() == batch.first && last.bytes + bytes <= std::clamp(share, kSegmentBytesMin, kSegmentBytesMax) &&
-            port_.now() - last.begun < config_.retention_age / kSegmentsPerLog)
-            return last;
-        last.state = Segment::State::full;
-        seal_if_full(last);
-    }
-    Segment segment{{log.id, batch.first}};
-    segment.begun = port_.now();
-    return log.segments.emplace_back(std::move(segment));
+// Odd, so that an even number can stand for patterns that are not known any more.
+std::uint64_t Store::filter_of(const Log& log) const {
+    std::uint64_t sum = 0;
+    for (const std::string& pattern : wire::within_tenant(config_.keep, log.id.tenant))
+        sum += base::siphash({}, base::as_bytes(pattern));
+    return static_cast<std::uint32_t>(sum) | 1U;
 }
 
-// A segment's age is measured by the monotonic clock while the node runs, so setting the clock expires nothing.
-void Store::append(Log& log, const wire::Batch& batch, base::Bytes bytes) {
-    count_topics(log, batch);
-    const std::uint64_t size = wire::kRecordHeadBytes + bytes.size(), stored_ms = port_.unix_ms();
-    if (size > config_.retention_bytes && !config_.quotas.contains(log.id.tenant))
-        warn(log.id, "a batch of " + std::to_string(size) + " bytes is more than this node retains of a tenant");
-    Segment& segment = segment_for(log, batch, size);
+// If somebody has deleted the log's files, the look at the last one tells that before the new one is confirmed.
+Segment& Store::segment_for(Log& log, const wire::Batch& batch, base::ByteView ticket) {
+    const Tenant& tenant = tenants_.at(log.id.tenant);
+    if (Segment* last = log.segment(log.last_serial); last != nullptr && last->is_growing) {
+        const std::uint64_t share = std::max(config_.retention_bytes / kRetentionParts, kSegmentBytesMin);
+        if (last->end() == batch.first && std::ranges::equal(last->ticket, ticket) &&
+            last->bytes + batch.bytes.size() <= kSegmentBytesMax &&
+            tenant.taken - last->begun_bytes + batch.bytes.size() <= share &&
+            state_.age_ms(last->begun_ms) < retention_ms() / kRetentionParts)
+            return *last;
+        last->is_growing = false;
+        seal_if_full(log, *last);
+    }
+    if (!log.segments.empty() && log.tail.empty())
+        submit(Purpose::look, {.kind = DiskOp::Kind::read}, log, log.segments.rbegin()->second);
+    Segment segment{{Segment::Kind::open, ++log.last_serial, batch.first, batch.first.offset, batch.previous_epoch}};
+    segment.is_growing = true;
+    segment.written_offset = batch.first.offset;
+    segment.begun_ms = state_.now_ms();
+    segment.begun_bytes = tenant.taken;
+    segment.ticket.assign(ticket.begin(), ticket.end());
+    expired_logs_ -= has_only_tombstone(log) ? 1U : 0U;
+    return log.segments.emplace(segment.serial, std::move(segment)).first->second;
+}
+
+void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras,
+                  std::uint64_t stored_ms) {
+    Segment& segment = segment_for(log, batch, extras.ticket);
+    const bool has_tickets = segment.bytes == 0 && log.id.publisher != self_;
+    const std::uint64_t tickets = has_tickets ? kTicketCopies * (wire::kRecordHeadBytes + segment.ticket.size()) : 0;
+    const std::uint64_t size = tickets + wire::kRecordHeadBytes + bytes.size();
     segment.end_offset = batch.end().offset;
     segment.stored_ms = std::max(segment.stored_ms, stored_ms);
     segment.published_ms = std::max(segment.published_ms, batch.unix_ms);
-    segment.expires = port_.now() + config_.retention_age;
-    expire_at_ = base::earliest(expire_at_, segment.expires);
-    log.tail.push_back({segment.first, segment.end(), segment.bytes, stored_ms, std::move(bytes)});
-    resize(log, segment, segment.bytes + size);
-    log.unwritten_bytes += size;
-    unwritten_bytes_ += size;
+    segment.has_ids = segment.has_ids || extras.has_ids;
+    if (std::ranges::any_of(batch.sections, [](const auto& section) { return section.body.empty(); }))
+        segment.filter = filter_of(log);
+    segment.last_batch_at = segment.bytes + tickets;
+    segment.bytes += size;
+    Tenant& tenant = tenants_.at(log.id.tenant);
+    for (std::uint64_t* sum : {&log.bytes, &log.unwritten_bytes, &unwritten_bytes_, &tenant.bytes, &tenant.taken})
+        *sum += size;
+    if (batch.first < log.end) ++log.revision;
+    log.end = std::max(log.end, batch.end());
+    log.put({batch.run(), segment.serial});
+    log.tail.push_back({segment.serial, batch.run(), segment.bytes, stored_ms, std::move(bytes)});
+    index(log);
     if (!log.error) to_write_.insert(log.id);
-    changed_(log, Change::appended);
+}
+
+// A batch that fills a hole is as old as the ones behind it.
+void Store::append(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras) {
+    count_topics(log, batch);
+    if (bytes.size() > config_.retention_bytes && !config_.quotas.contains(log.id.tenant))
+        warn(log.id,
+             "a batch of " + std::to_string(bytes.size()) + " bytes is more than this node retains of a tenant");
+    const Extent* next = log.extent_after(batch.first);
+    const bool fills_hole =
+        next != nullptr && next->from.offset >= batch.end().offset && next->previous_epoch == batch.first.epoch;
+    place(log, batch, std::move(bytes), extras,
+          fills_hole ? log.segments.at(next->segment).stored_ms : state_.now_ms());
+    state_.keep_time();
+    if (!config_.keep.empty() && !scrub_at_ && !is_scrubbing_) scrub_at_ = port_.now() + kCheckPauseMin;
+    listener_.on_changed(log, Change::appended);
 }
 
 void Store::run() {
@@ -170,66 +164,92 @@ void Store::run() {
 }
 
 void Store::write(Log& log) {
-    DiskOp op{DiskOp::Kind::write};
-    op.at = log.tail.front().at;
+    const Segment& segment = log.segments.at(log.tail.front().segment);
+    DiskOp op{.kind = DiskOp::Kind::write, .at = segment.written};
     op.data.reserve(std::min(log.unwritten_bytes, kWriteBytesMax));
+    for (std::uint64_t i = 0; i < kTicketCopies && op.at == 0 && log.id.publisher != self_; ++i)
+        wire::append_record(op.data, log.id, wire::RecordKind::ticket, segment.begun_ms, segment.ticket);
     for (const UnwrittenBatch& batch : log.tail) {
-        if (batch.segment != log.tail.front().segment || op.data.size() >= kWriteBytesMax) break;
-        wire::append_record(op.data, batch.stored_ms, batch.bytes);
+        if (batch.segment != segment.serial || (log.writing > 0 && op.data.size() >= kWriteBytesMax)) break;
+        wire::append_record(op.data, log.id, wire::RecordKind::batch, batch.stored_ms, batch.bytes);
         ++log.writing;
     }
-    submit(std::move(op), *log.segment_at(log.tail.front().segment));
+    submit(Purpose::write, std::move(op), log, segment);
 }
 
-void Store::on_written(Log& log, const Pending& write, const DiskResult& result) {
+void Store::on_written(Log& log, const DiskResult& result) {
     const std::size_t batches = std::exchange(log.writing, 0);
+    Segment& segment = log.segments.at(log.tail.front().segment);
+    if (result.error && result.error->code == base::ErrorCode::not_found && segment.written > 0)
+        return write_elsewhere(log);
     if (log.error.has_value() != result.error.has_value())
         port_.report(LogTrouble{text_of(log.id), result.error ? result.error->message : ""});
     log.error = result.error;
     if (log.error) {
         if (log.error->code != base::ErrorCode::exhausted) log.error->code = base::ErrorCode::failed;
         if (!retry_at_) retry_at_ = port_.now() + kDiskRetry;
-        return changed_(log, Change::failed);
+        if (log.error->code == base::ErrorCode::failed && segment.written > 0) return write_elsewhere(log);
+        return listener_.on_changed(log, Change::failed);
     }
     ++counters_.syncs;
-    Segment& segment = *log.segment_at(write.segment);
-    for (std::size_t i = 0; i < batches; ++i) {
-        const std::uint64_t size = wire::kRecordHeadBytes + log.tail.front().bytes.size();
-        segment.written += size;
-        log.unwritten_bytes -= size;
-        unwritten_bytes_ -= size;
-        log.written_end = log.tail.front().end;
-        log.tail.pop_front();
-    }
-    seal_if_full(segment);
+    const UnwrittenBatch& last = log.tail.at(batches - 1);
+    const std::uint64_t size = last.file_end - std::exchange(segment.written, last.file_end);
+    segment.written_offset = last.run.to.offset;
+    log.unwritten_bytes -= size;
+    unwritten_bytes_ -= size;
+    log.tail.erase(log.tail.begin(), log.tail.begin() + static_cast<std::ptrdiff_t>(batches));
+    seal_if_full(log, segment);
+    if (segment.is_damaged && segment.written == segment.bytes) suspect(log, segment.serial);
     if (!log.tail.empty()) to_write_.insert(log.id);
+    if (log.has_overlap) retire_unused(log);
+    if (log.purge_until > log.floor) purge(log);
     make_room(log.id.tenant);  // First, so that a keeper does not confirm what it has no room for.
-    changed_(log, Change::written);
+    listener_.on_changed(log, Change::written);
 }
 
-void Store::seal_if_full(Segment& segment) {
-    if (segment.state != Segment::State::full || segment.written < segment.bytes) return;
-    segment.state = Segment::State::sealing;
+// The file has gone, was cut short, or takes no more. What was not written yet goes into new segments.
+void Store::write_elsewhere(Log& log) {
+    std::deque<UnwrittenBatch> tail = std::exchange(log.tail, {});
+    const std::uint64_t serial = tail.front().segment;
+    std::map<std::uint64_t, Segment> before(log.segments.find(serial), log.segments.end());
+    log.segments.erase(log.segments.upper_bound(serial), log.segments.end());
+    Segment& segment = log.segments.at(serial);
+    segment.is_growing = false;
+    segment.bytes = segment.written;
+    segment.end_offset = segment.written_offset;
+    segment.last_batch_at = 0;
+    unwritten_bytes_ -= std::exchange(log.unwritten_bytes, 0);
+    seal_if_full(log, segment);
+    suspect(log, serial);
+    log.rebuild_extents();
+    account(log);
+    for (UnwrittenBatch& batch : tail) {
+        const Segment& former = before.at(batch.segment);
+        const wire::Batch read = *wire::read_batch(log.id, batch.bytes);
+        place(log, read, std::move(batch.bytes), {former.ticket, former.has_ids}, batch.stored_ms);
+    }
+    listener_.on_changed(log, Change::revised);
+}
+
+void Store::seal_if_full(Log& log, Segment& segment) {
+    if (segment.is_growing || segment.kind != Segment::Kind::open || segment.written < segment.bytes) return;
+    base::release(segment.ticket);
     wire::SegmentName sealed = segment;
-    sealed.is_sealed = true;
-    submit({.kind = DiskOp::Kind::seal, .to = wire::segment_path(sealed), .size = segment.bytes}, segment);
+    sealed.kind = Segment::Kind::sealed;
+    rename(log, segment, sealed);
 }
 
-// A segment that cannot be sealed is as good under its old name, and is sealed after the next start.
-void Store::on_sealed(Log& log, const Pending& seal, const DiskResult& result) {
-    if (result.error) warn(log.id, result.error->message);
-    Segment* segment = log.segment_at(seal.segment);
-    if (segment == nullptr || segment->state != Segment::State::sealing) return;
-    segment->state = Segment::State::closed;
-    segment->is_sealed = segment->is_sealed || !result.error;
-    if (loaded_) make_room(log.id.tenant);
+// The disk keeps the order of operations, so the new name can be used at once.
+void Store::rename(Log& log, Segment& segment, const wire::SegmentName& name) {
+    submit(Purpose::seal, {.kind = DiskOp::Kind::rename, .to = wire::segment_path(log.id, name)}, log, segment);
+    static_cast<wire::SegmentName&>(segment) = name;
 }
 
 void Store::seal_all() {
+    is_stopped_ = true;
     for (auto& [id, log] : logs_) {
-        if (log.segments.empty() || log.segments.back().state != Segment::State::open) continue;
-        log.segments.back().state = Segment::State::full;
-        seal_if_full(log.segments.back());
+        Segment* last = log.segment(log.last_serial);
+        if (last != nullptr && std::exchange(last->is_growing, false)) seal_if_full(log, *last);
     }
 }
 
@@ -238,73 +258,51 @@ bool Store::on_disk(DiskResult& result) {
     if (pending.empty()) return false;
     const Pending& op = pending.mapped();
     if (result.error) ++counters_.disk_errors;
-    if (op.kind == DiskOp::Kind::list) on_listed(result);
-    if (Log* log = find(op.log)) {
-        if (op.kind == DiskOp::Kind::read) on_scanned(*log, op, result);
-        if (op.kind == DiskOp::Kind::write) on_written(*log, op, result);
-        if (op.kind == DiskOp::Kind::seal) on_sealed(*log, op, result);
+    if (op.purpose == Purpose::list) on_listed(result);
+    if (op.purpose == Purpose::state) saved_state_ = std::move(result.data);
+    if (op.purpose == Purpose::check) is_checking_ = false;
+    Log* log = find(op.segment.first);
+    Segment* segment = log != nullptr ? log->segment(op.segment.second) : nullptr;
+    if (log != nullptr && op.purpose == Purpose::write) on_written(*log, result);
+    if (log != nullptr && op.purpose >= Purpose::scan && op.purpose <= Purpose::look) on_read(*log, op, result);
+    // A segment that cannot be renamed is as good under its old name, and is sealed after the next start.
+    if (segment != nullptr && op.purpose == Purpose::seal && result.error) {
+        static_cast<wire::SegmentName&>(*segment) = op.name;
+        if (result.error->code == base::ErrorCode::not_found) suspect(*log, segment->serial);
     }
+    if (log != nullptr && log->tombstone && op.purpose == Purpose::tombstone && result.error)
+        submit(Purpose::other, {DiskOp::Kind::write}, *log, *log->tombstone);
+    if (op.purpose == Purpose::scrub && !scrub_at_) scrub_at_ = port_.now();
     if (!loaded_ && !retry_at_ && pending_.empty()) load_next();
+    check_next();
     return true;
-}
-
-// False: there is none, or the disk is not done with it.
-bool Store::expire_oldest(Log& log) {
-    const auto oldest = std::ranges::find_if(log.segments, [](const Segment& segment) { return segment.bytes > 0; });
-    if (oldest == log.segments.end() || oldest->written < oldest->bytes || oldest->state == Segment::State::sealing)
-        return false;
-    wire::SegmentName sealed = *oldest;
-    sealed.is_sealed = true;
-    submit({.kind = DiskOp::Kind::seal, .to = wire::segment_path(sealed)}, *oldest);
-    resize(log, *oldest, 0);
-    oldest->written = 0;
-    oldest->is_sealed = true;
-    oldest->state = Segment::State::closed;
-    for (auto before = log.segments.begin(); before != oldest; ++before)
-        submit({DiskOp::Kind::remove}, *before);
-    log.segments.erase(log.segments.begin(), oldest);
-    ++counters_.segments_expired;
-    changed_(log, Change::expired);
-    return true;
-}
-
-void Store::make_room(const std::string& tenant) {
-    while (!config_.quotas.contains(tenant) && tenants_.at(tenant).bytes > config_.retention_bytes) {
-        Log* largest = nullptr;
-        for (auto& [id, log] : logs_)
-            if (id.tenant == tenant && (largest == nullptr || log.bytes > largest->bytes)) largest = &log;
-        if (!expire_oldest(*largest)) return;
-    }
-}
-
-void Store::expire_old() {
-    const base::TimePoint now = port_.now();
-    expire_at_.reset();
-    for (auto next = logs_.begin(); next != logs_.end();) {
-        Log& log = (next++)->second;
-        const auto oldest = [&] { return std::ranges::find_if(log.segments, &Segment::bytes); };
-        while (log.bytes > 0 && oldest()->expires <= now && expire_oldest(log)) {
-        }
-        if (log.bytes > 0) {
-            expire_at_ = base::earliest(expire_at_, std::max(oldest()->expires, now + kDiskRetry));
-        } else if (!log.segments.empty() && log.id.publisher != self_) {
-            const base::TimePoint forget_at = log.segments.back().expires + kForgetAfter;
-            if (forget_at > now) expire_at_ = base::earliest(expire_at_, forget_at);
-            if (forget_at > now) continue;
-            for (const Segment& segment : std::exchange(log.segments, {}))
-                submit({DiskOp::Kind::remove}, segment);
-            forget_if_empty(wire::LogId(log.id));
-        }
-    }
 }
 
 void Store::on_deadline() {
-    if (expire_at_ && *expire_at_ <= port_.now()) expire_old();
-    if (!retry_at_ || *retry_at_ > port_.now()) return;
-    retry_at_.reset();
+    const auto has_passed = [&](std::optional<base::TimePoint>& time) {
+        return time && *time <= port_.now() && std::exchange(time, std::nullopt);
+    };
+    if (has_passed(expire_at_)) expire_old();
+    if (has_passed(scrub_at_)) scrub_next();
+    if (has_passed(reread_at_))
+        for (const auto& [id, serial] : unreadable_)
+            suspect(logs_.at(id), serial);
+    if (const auto due = state_.next_deadline(); due && *due <= port_.now()) {
+        state_.save();
+        if (std::ranges::any_of(tenants_, [](const auto& entry) { return entry.second.bytes > 0; })) state_.keep_time();
+    }
+    if (!has_passed(retry_at_)) return;
     if (!loaded_) return load();
     for (const auto& [id, log] : logs_)
         if (log.error) to_write_.insert(id);
+    check_next();
+}
+
+std::optional<base::TimePoint> Store::next_deadline() const {
+    std::optional<base::TimePoint> next = state_.next_deadline();
+    for (const auto& time : {retry_at_, expire_at_, scrub_at_, reread_at_})
+        next = base::earliest(next, time);
+    return next;
 }
 
 }  // namespace grapevine::services::topics

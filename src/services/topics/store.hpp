@@ -3,17 +3,28 @@
 // The logs that a node holds: its own, and the copies that it keeps. wire/event_files.hpp describes their files. The
 // layout follows Kafka's log, without the index files: segments are small enough to be scanned.
 //
-// Rules
+// Writing (store.cpp)
 //  1. A batch can be read as soon as it is appended, from memory until it is written.
 //  2. A log has one write under way, with all that has gathered since the last one. Each write is synced. One that
-//     fails is repeated every kDiskRetry, and the log takes nothing new meanwhile.
-//  3. A new segment begins when the last one is full or old, and at a new epoch or a hole.
-//  4. Whole segments expire. For room, the oldest one of the tenant's largest log goes. The last expired segment stays
-//     as an empty file, so that the log's end is known. An expired copy is forgotten after kForgetAfter.
-//  5. At the start, each segment that was left open is scanned, cut after its last whole record, and sealed. One that
-//     cannot be read is tried again, and no log is opened meanwhile: its end is not known.
+//     fails is repeated every kDiskRetry, and the log takes nothing new meanwhile. If the file has gone, a new one
+//     takes its place.
+//  3. A new segment begins at a new epoch, a hole or another ticket, and when a sixteenth of the tenant's retention has
+//     passed since the last one began, in bytes or in time.
 //
-// Memory grows by about 200 bytes for each segment, and not with the events.
+// Expiry (store_expiry.cpp)
+//  4. Whole segments expire, from the beginning of each log. For room, the oldest of the tenant goes. Ages are those of
+//     the running clock (state_file.hpp). A tombstone remembers how far a log has expired.
+//  5. Events of an own log that a keeper waits for, or may, expire only for room, and that is said.
+//
+// Checking (store_check.cpp)
+//  6. At the start, each segment that was left open is scanned and sealed. Others are believed by their names, and the
+//     state file tells whether any has gone.
+//  7. A keeper reads all its segments slowly, again and again. One in which a reader or a writer meets damage is read
+//     at once. What is intact stays in use, and the log no longer claims the rest, so the keeper fetches it again.
+//  8. A damaged file is never deleted: when it is no longer used, it moves to the folder kSetAsideFolder. One that
+//     cannot be read, or has an unknown name, stays where it is.
+//
+// Memory grows by about 350 bytes for each segment, and not with the events.
 
 #include <chrono>
 #include <cstdint>
@@ -25,148 +36,187 @@
 #include <string>
 #include <vector>
 
+#include "services/topics/log.hpp"
 #include "services/topics/port.hpp"
-#include "wire/event_files.hpp"
-#include "wire/event_frames.hpp"
+#include "services/topics/state_file.hpp"
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kLogsMax = 16384;  // Of a node.
+inline constexpr std::size_t kLogsMax = 65536;  // Of a node: 45 days of a new publisher each minute.
 inline constexpr std::size_t kTenantsMax = 256;
 inline constexpr std::size_t kTopicsCountedMax = 16384;  // Further topics work, but have no statistics.
 inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;
 inline constexpr std::uint64_t kSegmentBytesMax = 16U << 20U;  // Scanned in some milliseconds.
 inline constexpr base::Duration kDiskRetry = std::chrono::seconds(1);
-inline constexpr base::Duration kForgetAfter = std::chrono::days(30);
-
-struct Segment : wire::SegmentName {
-    enum class State : std::uint8_t { open, full, sealing, closed };
-    State state = State::open;
-    std::uint64_t bytes = 0;    // 0: it has expired.
-    std::uint64_t written = 0;  // Of these.
-    base::TimePoint begun{}, expires{};
-};
-
-struct UnwrittenBatch {
-    wire::Position segment, end;
-    std::uint64_t at = 0;  // In the segment's file.
-    std::uint64_t stored_ms = 0;
-    base::Bytes bytes;
-};
-
-struct TopicCount {
-    std::uint64_t events = 0, bytes = 0;
-    std::int64_t period = 0;  // Of ten seconds; with the events in it, and in the one before.
-    std::uint64_t in_period = 0, before_period = 0;
-};
-
-struct Log {
-    wire::LogId id;
-    std::vector<Segment> segments{};
-    std::deque<UnwrittenBatch> tail{};
-    wire::Position written_end{};
-    std::uint64_t bytes = 0, unwritten_bytes = 0;
-    std::uint64_t highest_epoch = 0;  // Also of a file that had no whole record.
-    std::size_t writing = 0;          // Batches of the tail.
-    std::optional<base::Error> error{};
-    wire::CopyState copy = wire::CopyState::idle;
-    std::map<std::string, TopicCount, std::less<>> topics{};
-
-    [[nodiscard]] wire::Position end() const { return segments.empty() ? wire::Position{} : segments.back().end(); }
-    // What it has, at most wire::kListedSpansMax.
-    [[nodiscard]] std::vector<wire::Span> spans() const;
-    // The first segment with written batches that end after this position. Null: there is none.
-    [[nodiscard]] const Segment* segment_after(wire::Position position) const;
-    [[nodiscard]] Segment* segment_at(wire::Position first);
-};
-
-// Numbers the operations for the disk, and passes them on.
-using SubmitOp = std::function<std::uint64_t(DiskOp)>;
+inline constexpr std::string_view kSetAsideFolder = "_damaged";  // No tenant has such a name.
+// Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100 GiB in a week.
+inline constexpr std::uint64_t kCheckBytesPerSecond = 256U << 10U;
+inline constexpr base::Duration kCheckPauseMin = std::chrono::minutes(1);
+inline constexpr base::Duration kCheckPauseMax = std::chrono::days(1);
 
 class Store {
 public:
-    enum class Change : std::uint8_t { appended, written, expired, failed };
-    using OnChange = std::function<void(Log&, Change)>;
+    enum class Change : std::uint8_t {
+        appended,  // The batch at the end of its tail.
+        written,
+        failed,
+        expired,
+        revised,  // A check has found that it has less, or more, than it seemed.
+        cleared,  // Its last suspect was checked, and all is as it seemed.
+        forgotten,
+    };
+    class Listener {
+    public:
+        // Must not append.
+        virtual void on_changed(Log& log, Change change) = 0;
+        virtual void on_incident(const Incident& incident) = 0;
+        // From where on keepers still wait for its events; wire::kBeyondAll for a copy.
+        [[nodiscard]] virtual wire::Position awaited_from(const Log& log) const = 0;
+        // Until then there may be keepers of which it has not heard.
+        [[nodiscard]] virtual bool knows_mesh() const = 0;
 
-    // The references outlive this. `changed` must not append.
-    Store(const Config& config, Port& port, const base::EndpointId& self, Counters& counters, SubmitOp submit,
-          OnChange changed);
+    protected:
+        ~Listener() = default;
+    };
+    struct Parts {  // All outlive the store.
+        const Config& config;
+        Port& port;
+        StateFile& state;
+        Counters& counters;
+        Listener& listener;
+    };
+    Store(const Parts& parts, const base::EndpointId& self, SubmitOp submit);
 
     void load();
     // Nothing is appended or read before this holds. The error says why it does not yet.
     [[nodiscard]] const base::Status& loaded() const { return loaded_; }
     [[nodiscard]] const std::map<wire::LogId, Log>& logs() const { return logs_; }
     [[nodiscard]] Log* find(const wire::LogId& id);
-    // Errors: exhausted (kLogsMax, kTenantsMax). A log stays at its address until forget_if_empty().
+    // Errors: exhausted (kLogsMax, kTenantsMax). An own log stays at its address, and another until it is forgotten.
     base::Result<Log*> find_or_add(const wire::LogId& id);
+    [[nodiscard]] StateFile::Spans written_spans() const;
     void forget_if_empty(const wire::LogId& id);
 
     // Errors: the log cannot be written, or so many more bytes are over the tenant's quota.
     [[nodiscard]] base::Status has_room(const Log& log, std::uint64_t bytes) const;
     [[nodiscard]] std::uint64_t unwritten_bytes() const { return unwritten_bytes_; }
-    // `batch` was read from `bytes`, and begins at or after the log's end.
-    void append(Log& log, const wire::Batch& batch, base::Bytes bytes);
+    struct Extras {
+        base::ByteView ticket{};  // Of a copy.
+        bool has_ids = false;
+    };
+    // `batch` was read from `bytes`.
+    void append(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras);
     // Seals the segments that are open, before the node stops.
     void seal_all();
+
+    // Lets all before its `purge_until` expire, as soon as that is written.
+    void purge(Log& log);
+    // Keepers wait for less than before.
+    void review_expiry();
+    // Copies of which only a tombstone is left.
+    [[nodiscard]] std::size_t expired_logs() const { return expired_logs_; }
+    // Forgets the oldest of those that `may_go`, until `keep` of them are left.
+    void forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go);
+    // Lets go of the tombstone, so that what has expired may be fetched again.
+    void lower_floor(Log& log);
+
+    // Something is wrong with the segment.
+    void suspect(Log& log, std::uint64_t serial);
 
     // False: the operation was not one of the store's.
     bool on_disk(DiskResult& result);
     [[nodiscard]] bool has_work() const { return !to_write_.empty(); }
     void run();
     void on_deadline();
-    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return base::earliest(retry_at_, expire_at_); }
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:
     struct Tenant {
         std::uint64_t bytes = 0;
+        std::uint64_t taken = 0;  // Bytes, since the start.
         std::size_t logs = 0;
+        std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.
     };
+    using SegmentId = std::pair<wire::LogId, std::uint64_t>;
+    enum class Purpose : std::uint8_t { list, state, write, seal, scan, check, scrub, look, tombstone, other };
     struct Pending {
-        DiskOp::Kind kind = DiskOp::Kind::list;
-        wire::LogId log{};
-        wire::Position segment{};
+        Purpose purpose = Purpose::other;
+        SegmentId segment{};
+        std::string path{};
+        wire::SegmentName name{};  // Before it was sealed.
+        std::uint64_t size = 0;
     };
 
-    void submit(DiskOp op, const Segment& segment);
+    void submit(Purpose purpose, DiskOp op, const Log& log, const wire::SegmentName& name);
     void warn(const wire::LogId& log, const std::string& text);
-    void resize(Log& log, Segment& segment, std::uint64_t bytes);
     void count_topics(Log& log, const wire::Batch& batch);
-    [[nodiscard]] Segment& segment_for(Log& log, const wire::Batch& batch, std::uint64_t bytes);
+    [[nodiscard]] std::uint64_t filter_of(const Log& log) const;
+    [[nodiscard]] Segment& segment_for(Log& log, const wire::Batch& batch, base::ByteView ticket);
+    void place(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras, std::uint64_t stored_ms);
     void write(Log& log);
-    void on_written(Log& log, const Pending& write, const DiskResult& result);
-    void seal_if_full(Segment& segment);
-    void on_sealed(Log& log, const Pending& seal, const DiskResult& result);
-    bool expire_oldest(Log& log);
+    void on_written(Log& log, const DiskResult& result);
+    void write_elsewhere(Log& log);
+    void seal_if_full(Log& log, Segment& segment);
+    void rename(Log& log, Segment& segment, const wire::SegmentName& name);
+
+    // store_expiry.cpp
+    void account(Log& log);
+    void index(Log& log);
+    void retire_unused(Log& log);
+    [[nodiscard]] static bool can_expire(const Log& log);
+    void expire_to(Log& log, wire::Position floor);
     void make_room(const std::string& tenant);
     void expire_old();
+    [[nodiscard]] std::uint64_t retention_ms() const;
+    [[nodiscard]] bool has_only_tombstone(const Log& log) const;
 
     // store_load.cpp
     void on_listed(const DiskResult& result);
+    void add_file(const std::string& path, std::uint64_t bytes);
     void load_next();
-    void on_scanned(Log& log, const Pending& read, const DiskResult& result);
+    void finish_loading();
+    void look_for_lost_files(const wire::LogId& id, const wire::Span& had);
     void retry_load(const base::Error& error);
-    void set_expiry(Segment& segment);
+
+    // store_check.cpp
+    void read_whole(Purpose purpose, const Log& log, const Segment& segment);
+    void check_next();
+    void scrub_next();
+    void scrub_soon();
+    void on_read(Log& log, const Pending& read, const DiskResult& result);
+    void examine(Log& log, Segment& segment, base::ByteView data);
+    void on_lost(Log& log, Segment& segment);
+    void set_unreadable(Log& log, Segment& segment, const std::optional<base::Error>& error);
+    void close_and_suspect(Log& log, Segment& segment);
+    [[nodiscard]] static std::string trouble_subject(const Log& log, const Segment& segment);
+    void note_damage(const Log& log, const std::string& text);
 
     const Config& config_;
     Port& port_;
-    base::EndpointId self_;
+    StateFile& state_;
     Counters& counters_;
+    Listener& listener_;
+    base::EndpointId self_;
     SubmitOp submit_;
-    OnChange changed_;
     base::Status loaded_;
-    bool is_listed_ = false;
-    std::deque<Pending> to_scan_;
+    bool is_listed_ = false, is_stopped_ = false;
+    std::optional<std::uint64_t> state_bytes_;  // Until that file is read.
+    std::optional<base::Bytes> saved_state_;    // Until the store is loaded.
     std::map<wire::LogId, Log> logs_;
     std::map<std::string, Tenant> tenants_;
     std::map<std::uint64_t, Pending> pending_;
     std::set<wire::LogId> to_write_;
+    std::deque<SegmentId> to_scan_;
+    std::vector<std::pair<wire::LogId, Segment>> duplicates_;  // Of a serial, until they get another.
+    std::set<SegmentId> suspects_, unreadable_;
+    bool is_checking_ = false;
+    SegmentId scrubbed_{};             // The last one of this pass.
+    base::Duration scrub_duration_{};  // Of this pass.
+    bool is_scrubbing_ = false;
+    bool holds_back_ = false;  // Events that are old enough, for a keeper.
     std::uint64_t unwritten_bytes_ = 0;
-    std::size_t topics_counted_ = 0;
-    std::optional<base::TimePoint> retry_at_, expire_at_;
+    std::size_t topics_counted_ = 0, expired_logs_ = 0;
+    std::optional<base::TimePoint> retry_at_, expire_at_, scrub_at_, reread_at_;
 };
-
-// For people: "acme of 239dc9a1b2".
-std::string text_of(const wire::LogId& log);
-[[nodiscard]] std::uint64_t events_per_minute(const TopicCount& count, base::TimePoint now);
 
 }  // namespace grapevine::services::topics

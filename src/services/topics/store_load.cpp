@@ -1,14 +1,21 @@
-// Opens the logs at the start (store.hpp, rule 5).
+// Opens the logs at the start (store.hpp, rule 6).
 
 #include <algorithm>
 
+#include "base/encoding.hpp"
 #include "services/topics/store.hpp"
 
 namespace grapevine::services::topics {
 
+namespace {
+
+constexpr std::uint64_t kStateBytesMax = 32U << 20U;
+
+}  // namespace
+
 void Store::load() {
     if (is_listed_) return load_next();
-    pending_.emplace(submit_({DiskOp::Kind::list}), Pending{});
+    pending_.emplace(submit_({DiskOp::Kind::list}), Pending{Purpose::list});
 }
 
 void Store::retry_load(const base::Error& error) {
@@ -17,81 +24,124 @@ void Store::retry_load(const base::Error& error) {
     retry_at_ = port_.now() + kDiskRetry;
 }
 
-void Store::set_expiry(Segment& segment) {
-    const auto oldest = std::chrono::duration_cast<std::chrono::milliseconds>(config_.retention_age + kForgetAfter);
-    const std::uint64_t age_ms = port_.unix_ms() - std::min(port_.unix_ms(), segment.stored_ms);
-    const std::chrono::milliseconds age(std::min(age_ms, static_cast<std::uint64_t>(oldest.count())));
-    segment.expires = port_.now() + config_.retention_age - age;
-}
-
-// The paths of one log ascend as its segments do.
 void Store::on_listed(const DiskResult& result) {
     if (result.error) return retry_load(*result.error);
     is_listed_ = true;
     for (const auto& [path, bytes] : result.files) {
-        const auto name = wire::parse_segment_path(path);
-        if (!name) continue;
-        const auto found = find_or_add(name->log);
-        if (!found || name->first < (*found)->end() || (*found)->segment_at(name->first) != nullptr) {
-            warn(name->log, "ignored " + path + ": " + (found ? "it overlaps another file" : found.error().message));
-            continue;
-        }
-        Log& log = **found;
-        Segment& segment = log.segments.emplace_back(Segment{*name, Segment::State::closed});
-        resize(log, segment, bytes);
-        segment.written = bytes;
-        set_expiry(segment);
-        log.highest_epoch = name->first.epoch;
-        if (!name->is_sealed) to_scan_.push_back({DiskOp::Kind::read, name->log, name->first});
+        if (path == kStateFile) state_bytes_ = std::min(bytes, kStateBytesMax);
+        if (path.find('/') != std::string::npos && !path.starts_with(kSetAsideFolder)) add_file(path, bytes);
     }
+}
+
+// Files of two nodes that were copied into one folder may have the same serial. The second one then gets a new one.
+void Store::add_file(const std::string& path, std::uint64_t bytes) {
+    const auto parsed = wire::parse_segment_path(path);
+    const auto found = parsed ? find_or_add(parsed->first) : base::invalid("it is no segment, or cannot be read");
+    if (!found)
+        return listener_.on_incident(
+            {"ignored", "event logs: ignored " + base::printable(path, 300) + ": " + found.error().message});
+    Log& log = **found;
+    const wire::SegmentName& name = parsed->second;
+    log.highest_epoch = std::max(log.highest_epoch, name.first.epoch);
+    log.last_serial = std::max(log.last_serial, name.serial);
+    if (name.kind == Segment::Kind::expired) {
+        if (log.tombstone)
+            submit(Purpose::other, {DiskOp::Kind::remove}, log, name.first < log.floor ? name : *log.tombstone);
+        if (name.first >= log.floor) log.tombstone = name;
+        log.floor = log.tombstone->first;
+        return;
+    }
+    Segment segment{name};
+    segment.bytes = segment.written = bytes;
+    segment.written_offset = name.end_offset;
+    if (bytes == 0 && name.kind == Segment::Kind::sealed) {
+        segment.remains.emplace();
+        segment.is_damaged = true;
+        note_damage(log, "the events of " + path + " are gone");
+    }
+    if (!log.segments.try_emplace(name.serial, segment).second)
+        duplicates_.emplace_back(log.id, segment);
+    else if (name.kind == Segment::Kind::open)
+        to_scan_.emplace_back(log.id, name.serial);
 }
 
 void Store::load_next() {
-    if (!to_scan_.empty()) {
-        const Segment& segment = *find(to_scan_.front().log)->segment_at(to_scan_.front().segment);
-        const std::uint64_t size = std::min(segment.bytes, 2 * (kSegmentBytesMax + wire::kBatchBytesMax));
-        return submit({.kind = DiskOp::Kind::read, .size = size}, segment);
+    if (const auto bytes = std::exchange(state_bytes_, std::nullopt)) {
+        const DiskOp read{.kind = DiskOp::Kind::read, .path = std::string(kStateFile), .size = *bytes};
+        return (void)pending_.emplace(submit_(read), Pending{Purpose::state});
     }
-    if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
-    loaded_ = {};
-    for (auto& [id, log] : logs_)
-        log.written_end = log.end();
-    expire_old();
-    for (const auto& [name, tenant] : tenants_)
-        make_room(name);
+    for (auto& [id, segment] : std::exchange(duplicates_, {})) {
+        Log& log = logs_.at(id);
+        wire::SegmentName name = segment;
+        name.serial = ++log.last_serial;
+        rename(log, segment, name);
+        log.segments.emplace(name.serial, segment);
+        if (name.kind == Segment::Kind::open) to_scan_.emplace_back(id, name.serial);
+    }
+    if (to_scan_.empty()) return finish_loading();
+    const Log& log = logs_.at(to_scan_.front().first);
+    read_whole(Purpose::scan, log, log.segments.at(to_scan_.front().second));
 }
 
-void Store::on_scanned(Log& log, const Pending& read, const DiskResult& result) {
-    if (result.error && result.error->code != base::ErrorCode::not_found) return retry_load(*result.error);
-    to_scan_.pop_front();
-    Segment& segment = *log.segment_at(read.segment);
-    std::uint64_t whole = 0;
-    bool is_damaged = false;
-    for (base::ByteView rest = result.data; !rest.empty();) {
-        const wire::ScannedRecord record = wire::scan_record(rest, rest.size());
-        rest = rest.subspan(record.bytes);
-        const auto batch = wire::read_batch(record.batch);
-        is_damaged = is_damaged || !batch;
-        if (!batch || batch->log != log.id || batch->first.epoch != segment.first.epoch ||
-            batch->first < segment.end() || (is_damaged && !wire::is_authentic(*batch)))
-            continue;
-        whole = result.data.size() - rest.size();
-        segment.end_offset = batch->end().offset;
-        segment.stored_ms = std::max(segment.stored_ms, record.stored_ms);
-        segment.published_ms = std::max(segment.published_ms, batch->unix_ms);
+StateFile::Spans Store::written_spans() const {
+    StateFile::Spans spans;
+    for (const auto& [id, log] : logs_) {
+        if (log.extents.empty()) continue;
+        wire::Span span{log.extents.front().from, log.tail.empty() ? log.end : wire::Position()};
+        for (const auto& [serial, segment] : log.segments)
+            if (segment.written > 0) span.to = std::max(span.to, segment.written_end());
+        if (span.from < span.to && spans.size() < wire::kSavedLogsMax) spans.emplace_hint(spans.end(), id, span);
     }
-    if (result.error)
-        warn(log.id, "ignored " + result.error->message);
-    else if (whole < segment.bytes)
-        warn(log.id, "cut off a torn tail of " + std::to_string(segment.bytes - whole) + " bytes after offset " +
-                         std::to_string(segment.end_offset));
-    resize(log, segment, whole);
-    segment.written = whole;
-    set_expiry(segment);
-    segment.state = Segment::State::full;
-    if (whole > 0) return seal_if_full(segment);
-    if (!result.error) submit({DiskOp::Kind::remove}, segment);
-    std::erase_if(log.segments, [&](const Segment& one) { return one.first == read.segment; });
+    return spans;
+}
+
+// The log keeps its end, so that readers are told of a gap, and a keeper fetches the events again.
+void Store::look_for_lost_files(const wire::LogId& id, const wire::Span& had) {
+    const auto found = find_or_add(id);
+    if (!found) return;
+    Log& log = **found;
+    const bool has_first =
+        had.from < log.floor ||
+        std::ranges::any_of(log.segments, [&](const auto& entry) { return entry.second.first <= had.from; });
+    const bool has_last = had.to <= log.end || had.to.offset == log.end.offset;  // An epoch may have had no event.
+    const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // That is said already.
+    if (std::ranges::any_of(log.segments, is_unreadable) || had.to <= log.floor || (has_first && has_last)) return;
+    note_damage(log, "files with some of its events have gone");
+    log.end = std::max(log.end, had.to);
+    log.highest_epoch = std::max(log.highest_epoch, had.to.epoch);
+}
+
+void Store::finish_loading() {
+    std::vector<std::uint64_t> times;
+    for (const auto& [id, log] : logs_)
+        for (const auto& [serial, segment] : log.segments)
+            times.push_back(segment.stored_ms);
+    const StateFile::Spans before = state_.load(std::exchange(saved_state_, std::nullopt), times);
+    if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
+    loaded_ = {};
+    for (auto& [id, log] : logs_) {
+        log.end = log.floor;
+        for (auto& [serial, segment] : log.segments) {
+            log.end = std::max(log.end, segment.end());
+            if (const std::uint64_t time = state_.own_time(segment.stored_ms);
+                segment.kind == Segment::Kind::sealed && time != segment.stored_ms) {
+                wire::SegmentName name = segment;
+                name.stored_ms = time;
+                rename(log, segment, name);
+            }
+            if (segment.filter != 0 && segment.filter != filter_of(log) && !config_.keep.empty()) suspect(log, serial);
+        }
+        expired_logs_ += has_only_tombstone(log) ? 1U : 0U;
+        log.rebuild_extents();
+        retire_unused(log);
+    }
+    for (const auto& [id, had] : before)
+        look_for_lost_files(id, had);
+    for (const auto& [name, tenant] : tenants_)
+        make_room(name);
+    if (times.empty()) return;
+    state_.keep_time();
+    scrub_soon();
 }
 
 }  // namespace grapevine::services::topics

@@ -11,8 +11,14 @@
 namespace grapevine::services::topics {
 
 std::string_view name(GapReason reason) {
-    static constexpr std::array<std::string_view, 4> kNames{"expired", "missing", "superseded", "denied"};
+    static constexpr std::array<std::string_view, 3> kNames{"expired", "missing", "denied"};
     return kNames.at(static_cast<std::size_t>(reason));
+}
+
+wire::RunSet Sink::reopen(const wire::LogId& /*log*/, wire::Position end, const wire::RunSet& done) {
+    wire::RunSet left = done;
+    left.remove({{}, end});
+    return left;
 }
 
 Subscription::Subscription(const Parts& parts, Sink& sink, wire::ReaderRole role, wire::Patterns patterns,
@@ -21,23 +27,24 @@ Subscription::Subscription(const Parts& parts, Sink& sink, wire::ReaderRole role
       links_(parts.links),
       counters_(parts.counters),
       self_(parts.self),
+      state_(parts.state),
       sink_(sink),
       role_(role),
       patterns_(std::move(patterns)),
       cursor_(std::move(cursor)),
       salt_(parts.rng.next()),
       began_(port_.now()),
-      age_at_begin_ms_(port_.unix_ms() - std::min(port_.unix_ms(), cursor_.start.ms)),
-      sources_(port_, links_, *this, *this, self_, {role, patterns_}) {}
-
-std::uint32_t Subscription::today() const {
-    return static_cast<std::uint32_t>(std::chrono::milliseconds(port_.unix_ms()) / std::chrono::days(1));
+      began_unix_ms_(port_.unix_ms()),
+      sources_(port_, links_, *this, *this, self_, {role, patterns_}) {
+    for (const auto& [id, log] : cursor_.logs)
+        listings_ = std::max(listings_, log.listed);
+    ++listings_;
 }
 
 wire::Cursor Subscription::cursor() const {
     wire::Cursor cursor = cursor_;
     for (auto& [id, log] : cursor.logs)
-        if (tracks_.contains(id)) log.listed_day = today();
+        if (tracks_.contains(id)) log.listed = listings_;
     return cursor;
 }
 
@@ -63,23 +70,23 @@ void Subscription::on_changed(const Source& source) {
 }
 
 void Subscription::on_unlinked(Source& source) {
-    if (std::exchange(source.reads, 0) == 0) return;
-    std::erase_if(reads_, [&](const auto& entry) {
-        Track& track = tracks_.at(entry.second);
-        if (track.reading->source != source.info.id) return false;
-        track.reading.reset();
-        dirty_.insert(entry.second);
-        return true;
-    });
+    for (const std::uint64_t number : std::exchange(source.reads, {})) {
+        const auto read = reads_.extract(number);
+        tracks_.at(read.mapped()).reading.reset();
+        dirty_.insert(read.mapped());
+    }
 }
 
 void Subscription::on_closed(LinkId link, const LinkEnd& end) {
     sources_.on_closed(*sources_.find(link), end);
 }
 
+// Another mesh may refuse a keeper for ever, and nobody waits for that.
 void Subscription::complain(Source& source, const std::string& text) {
     if (source.error != text) sink_.take(Complaint{source.info.id, text});
-    sources_.fail(source, text, kShunFor);
+    const bool backs_off = source.error == text && role_ == wire::ReaderRole::keeper && source.info.is_remote;
+    source.shunned_for = backs_off ? std::clamp(2 * source.shunned_for, kShunFor, kShunMax) : kShunFor;
+    sources_.fail(source, text, source.shunned_for);
 }
 
 bool Subscription::has_work() const {
@@ -101,7 +108,17 @@ void Subscription::run() {
         if (const auto track = tracks_.find(id.value()); track != tracks_.end()) choose(id.value(), track->second);
     }
     if (!sink_.is_full() && !sources_.has_work() && std::exchange(may_have_caught_up_, false)) check_caught_up();
+    answer_leaving();
     was_full_ = sink_.is_full();
+}
+
+void Subscription::answer_leaving() {
+    std::erase_if(leaving_, [&](LinkId link) {
+        const Source* source = sources_.find(link);
+        if (source != nullptr && has_unread(*source)) return false;
+        if (source != nullptr) links_.send(link, wire::HandedOver{});
+        return true;
+    });
 }
 
 void Subscription::on_deadline() {
@@ -112,8 +129,7 @@ void Subscription::on_deadline() {
     }
     if (!stall_at_ || *stall_at_ > port_.now()) return;
     stall_at_.reset();
-    for (const auto& [id, track] : tracks_)
-        if (track.stall_at || track.blocked_at) dirty_.insert(id);
+    dirty_.insert(behind_.begin(), behind_.end());
 }
 
 void Subscription::read_link(LinkId link) {
@@ -129,20 +145,17 @@ void Subscription::read_link(LinkId link) {
 
 // What belongs to a read that has been stopped is dropped.
 void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
-    const auto of_read =
-        base::Overloaded{[&](const wire::LogId& log, wire::ReadBatch& read) { on_batch(source, log, read.batch); },
-                         [&](const wire::LogId& log, const wire::ReadSkip& skip) { on_skip(source, log, skip.span); },
-                         [&](const wire::LogId& log, const wire::ReadEnd& end) { on_end(source, log, end.position); },
-                         [&](const wire::LogId& log, const wire::ReadBegin& begin) {
-                             stop(tracks_.at(log));
-                             if (make_cursor_room())
-                                 cursor_.logs.try_emplace(log, wire::LogCursor{{{{}, begin.position}}});
-                             dirty_.insert(log);
-                         },
-                         [&](const wire::LogId&, const auto&) { complain(source, "it has sent a frame of a reader"); }};
+    const auto of_read = base::Overloaded{
+        [&](const wire::LogId& log, wire::ReadBatch& read) { on_batch(source, log, read.batch); },
+        [&](const wire::LogId& log, const wire::ReadSkip& skip) { on_skip(source, log, skip.span); },
+        [&](const wire::LogId& log, const wire::ReadEnd& end) { on_end(source, log, end.position); },
+        [&](const wire::LogId& log, const wire::ReadBegin& begin) { on_begin(source, log, begin.position); },
+        [&](const wire::LogId& log, wire::ReadTicket& read) { on_ticket(log, read.ticket); },
+        [&](const wire::LogId&, const auto&) { complain(source, "it has sent a frame of a reader"); }};
     std::visit(base::Overloaded{
                    [&](wire::LogListed& listed) { on_listed(source, listed); },
                    [&](wire::ListEnd& end) { on_list_end(source, end); },
+                   [&](wire::Leaving&) { leaving_.insert(source.link); },
                    [&](wire::Parked& parked) { sources_.on_parked(source, parked); },
                    [&](wire::LogsRefused& refused) { complain(source, base::printable(refused.text, 400)); },
                    [&](wire::LogDescribed& described) {
@@ -164,27 +177,68 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
                frame);
 }
 
+Cover Subscription::cover_of(const Source& source, const wire::LogId& log) {
+    const bool is_own = log.publisher == source.info.id;
+    bool has_any = false, has_all = true;
+    for (const std::string& pattern : wire::within_tenant(patterns_, log.tenant)) {
+        const Cover cover =
+            port_.cover(source.info.id, is_own ? wire::TopicRight::publish : wire::TopicRight::keep, pattern);
+        has_any = has_any || cover != Cover::none;
+        has_all = has_all && cover == Cover::all;
+    }
+    if (!has_any || (!is_own && !source.keeps())) return Cover::none;
+    return is_own || has_all ? Cover::all : Cover::part;
+}
+
+// Honest keepers list much the same logs. So the one with the most that are not proven by a batch makes room.
+bool Subscription::make_track_room(const Source& source, const wire::LogId& log) {
+    if (tracks_.size() < wire::kCursorLogsMax - kDormantLogsMax || tracks_.contains(log)) return true;
+    std::pair<std::ptrdiff_t, base::EndpointId> worst;
+    for (const auto& [id, other] : sources_.all())
+        worst = std::max(worst, {std::ranges::count_if(other.logs,
+                                                       [&](const auto& entry) {
+                                                           const auto cursor = cursor_.logs.find(entry.first);
+                                                           return cursor == cursor_.logs.end() ||
+                                                                  cursor->second.done.empty();
+                                                       }),
+                                 id});
+    const base::EndpointId id = source.info.id;
+    complain(*sources_.find(worst.second), "it lists more logs than a subscription can read");
+    for (const wire::LogId& other : std::set(dirty_))
+        if (const auto track = tracks_.find(other); track != tracks_.end()) choose(other, track->second);
+    return worst.second != id;
+}
+
 void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     const bool is_own = listed.log.publisher == source.info.id;
-    if ((!is_own && !source.keeps()) || wire::within_tenant(patterns_, listed.log.tenant).empty()) return;
-    if (role_ == wire::ReaderRole::keeper && listed.log.publisher == self_) return;
-    const bool is_new = !source.logs.contains(listed.log);
-    if (is_new && source.logs.size() >= (source.keeps() ? kLogsMax : 2 * kTenantsMax))
+    const Cover cover = cover_of(source, listed.log);
+    if (cover == Cover::none || (role_ == wire::ReaderRole::keeper && listed.log.publisher == self_)) return;
+    if (listed.end == wire::Position() && listed.state == wire::CopyState::idle && !is_own) {
+        if (source.logs.erase(listed.log) > 0) dirty_.insert(listed.log);
+        return;
+    }
+    if (!source.logs.contains(listed.log) && source.logs.size() >= (source.keeps() ? kLogsMax : 2 * kTenantsMax))
         return complain(source, "it lists too many logs");
-    if (!tracks_.contains(listed.log) && tracks_.size() >= kLogsMax)
-        return complain(source, "this subscription reads " + std::to_string(kLogsMax) + " logs already");
+    if (!make_track_room(source, listed.log)) return;
     Holding& holding = source.logs[listed.log];
     const bool is_vouching_changed = holding.state != listed.state;
-    if (!source.is_listed) holding.lacks_until = {};
+    const bool is_revised = std::exchange(holding.revision, listed.revision) != listed.revision || !source.is_listed;
+    if (is_revised) {
+        holding.lacks = {};
+        holding.sent = holding.confirmed = {};
+    }
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
     holding.state = listed.state;
-    holding.is_partial = listed.is_partial;
+    holding.is_partial = listed.is_partial || cover == Cover::part;
+    source.has_partial = source.has_partial || holding.is_partial;
+    holding.link = source.link.value;
     if (role_ == wire::ReaderRole::inspector) return;
-    tracks_.try_emplace(listed.log);
+    Track& track = tracks_[listed.log];
+    if (is_revised && track.reading && track.reading->source == source.info.id) stop(track);
     dirty_.insert(listed.log);
     if (is_vouching_changed) sources_.reconsider();
-    if (is_own && source.state == Source::State::listing) tell_kept(listed.log);
+    if (is_own) tell_kept(listed.log);
 }
 
 void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
@@ -194,110 +248,58 @@ void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
     if (has_appeared && has_unread(source)) owes_caught_up_ = true;
 }
 
+// Only the ends of its spans and of the batches that it has sent are known to be in the publisher's own chain.
+wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& publisher) const {
+    const auto cursor = cursor_.logs.find(log);
+    wire::Position until = publisher.confirmed;
+    if (cursor == cursor_.logs.end()) return until;
+    for (const wire::Span& span : publisher.spans) {
+        const wire::Position from = std::max(span.from, until);
+        if (span.to <= until) continue;
+        if (cursor->second.done.has_chain(from, span.to)) {
+            until = span.to;
+            continue;
+        }
+        const bool is_partly =
+            from < publisher.sent && publisher.sent < span.to && cursor->second.done.has_chain(from, publisher.sent);
+        return is_partly ? publisher.sent : until;
+    }
+    return until;
+}
+
 void Subscription::tell_kept(const wire::LogId& log) {
     Source* publisher = sources_.find(log.publisher);
-    const auto span = sink_.kept(log);
-    if (publisher == nullptr || !span) return;
-    if (publisher->state == Source::State::listing || publisher->state == Source::State::open)
-        links_.send(publisher->link, wire::LogKept{log.tenant, *span});
-    else
-        sources_.need(*publisher);
+    const auto synced = sink_.synced(log);
+    if (publisher == nullptr || !synced || !publisher->logs.contains(log)) return;
+    if (publisher->state != Source::State::listing && publisher->state != Source::State::open)
+        return sources_.need(*publisher);
+    Holding& holding = publisher->logs.at(log);
+    holding.confirmed = whole_until(log, holding);
+    links_.send(publisher->link, wire::LogKept{log.tenant, {synced->from, std::min(holding.confirmed, synced->to)}});
 }
 
-void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes) {
-    const auto batch = wire::read_batch(bytes);
-    const bool needs_proof = source.info.id != log.publisher || role_ == wire::ReaderRole::keeper;
-    if (!batch || batch->log != log || (needs_proof && source.info.id != self_ && !wire::is_authentic(*batch))) {
-        ++counters_.forged;
-        return complain(source, "it has sent a batch of log " + text_of(log) + " that its publisher has not signed");
-    }
-    if (source.info.id != self_) counters_.bytes_received += bytes.size();
-    const auto entry = cursor_.logs.find(log);
-    if (entry == cursor_.logs.end()) return complain(source, "it has sent a batch that was not asked for");
-    wire::LogCursor& cursor = entry->second;
-    const wire::Position position = cursor.position();
-    if (batch->end() <= position) return;
-    std::optional<GapReason> unusable;
-    if (!port_.was_granted(source.info.id, *batch)) unusable = GapReason::denied;
-    if (wire::omits(*batch, patterns_)) unusable = GapReason::missing;
-    if ((unusable || batch->first > position) && !pass_to(source, *batch, unusable)) return;
-    if (!unusable) {
-        const wire::Span span{std::max(position, batch->first), batch->end()};
-        if (!sink_.take(*batch, std::move(bytes), cursor)) report_gap(log, span, GapReason::missing);
-        cursor.add(span);
-    }
-    on_progress(log, tracks_.at(log));
-}
-
-bool Subscription::pass_to(Source& source, const wire::Batch& batch, std::optional<GapReason> unusable) {
-    const wire::LogId& log = batch.log;
-    Track& track = tracks_.at(log);
-    const wire::Position position = cursor_.logs.at(log).position();
-    const wire::Position target = unusable ? batch.end() : batch.first;
-    const wire::Position lost_until = unusable ? target : batch.previous_end();
-    source.logs[log].lacks_until = target;
-    track.block = lost_until > position ? Sources::Thorough::yes : Sources::Thorough::no;
-    if (!may_pass(log, track, target, track.block)) {
-        track.blocked_at = target;
-        dirty_.insert(log);
-        stop(track);
-        return false;
-    }
-    report_lost_tail(log, batch.previous_end());
-    if (lost_until > position) report_gap(log, {position, lost_until}, unusable.value_or(reason_of(log, position)));
-    return true;
-}
-
-void Subscription::on_skip(Source& source, const wire::LogId& log, const wire::Span& span) {
-    const auto entry = cursor_.logs.find(log);
-    if (source.info.id != log.publisher || entry == cursor_.logs.end() || span.from != entry->second.position() ||
-        span.to <= span.from || span.to.epoch != span.from.epoch)
-        return complain(source, "it has skipped events of log " + text_of(log));
-    entry->second.add(span);
-    on_progress(log, tracks_.at(log));
-}
-
-void Subscription::on_end(Source& source, const wire::LogId& log, wire::Position end) {
+void Subscription::set_done(const wire::LogId& log, wire::RunSet done) {
+    const auto track = tracks_.find(log);
+    if (done.empty() && track == tracks_.end()) return (void)cursor_.logs.erase(log);
+    cursor_.logs[log].done = std::move(done);
+    if (track == tracks_.end()) return;
     dirty_.insert(log);
-    if (!source.logs.contains(log)) return;
-    Holding& holding = source.logs.at(log);
-    holding.end = end;
-    std::erase_if(holding.spans, [&](const wire::Span& span) { return span.from >= end; });
-    if (!holding.spans.empty()) holding.spans.back().to = std::min(holding.spans.back().to, end);
-    const auto entry = cursor_.logs.find(log);
-    if (entry != cursor_.logs.end() && entry->second.position() < end) holding.lacks_until = end;
-}
-
-void Subscription::on_progress(const wire::LogId& log, Track& track) {
-    track.patience = kStall;
-    if (track.stall_at) track.stall_at = port_.now() + kStall;
-    const bool has_arrived = track.is_behind && cursor_.logs.at(log).position() >= track.target;
-    if (has_arrived) dirty_.insert(log);
-    if (role_ == wire::ReaderRole::keeper && !follow(log, sources_.of(log.publisher), cursor_.logs.at(log).position()))
-        stop(track);
-}
-
-// What was reported ahead of the cursor is not reported again.
-void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason reason) {
-    wire::LogCursor& cursor = cursor_.logs.at(log);
-    const bool was_begun = span.from >= cursor.position() && span.from < cursor.gap_end && cursor.gap_end <= span.to;
-    if (const wire::Span rest{was_begun ? cursor.gap_end : span.from, span.to}; rest.from < rest.to) {
-        ++counters_.gaps;
-        sink_.take(Gap{log, rest, reason}, cursor);
-    }
-    cursor.add(span);
+    if (Source* publisher = sources_.find(log.publisher); publisher != nullptr && publisher->logs.contains(log))
+        publisher->logs.at(log).confirmed = {};
 }
 
 bool Subscription::make_cursor_room() {
-    if (cursor_.logs.size() < wire::kCursorLogsMax) return true;
-    auto oldest = cursor_.logs.end();
-    for (auto it = cursor_.logs.begin(); it != cursor_.logs.end(); ++it)
-        if (!tracks_.contains(it->first) &&
-            (oldest == cursor_.logs.end() || it->second.listed_day < oldest->second.listed_day))
-            oldest = it;
-    if (oldest == cursor_.logs.end()) return false;
-    cursor_.logs.erase(oldest);
-    return true;
+    if (cursor_.logs.size() >= wire::kCursorLogsMax) forget_dormant(0);
+    return cursor_.logs.size() < wire::kCursorLogsMax;
+}
+
+void Subscription::forget_dormant(std::size_t keep) {
+    std::vector<std::pair<std::uint32_t, const wire::LogId*>> dormant;
+    for (const auto& [id, log] : cursor_.logs)
+        if (!tracks_.contains(id)) dormant.emplace_back(log.listed, &id);
+    std::ranges::stable_sort(dormant, {}, &decltype(dormant)::value_type::first);
+    for (std::size_t i = 0; i + keep < dormant.size(); ++i)
+        cursor_.logs.erase(wire::LogId(*dormant[i].second));
 }
 
 }  // namespace grapevine::services::topics

@@ -2,22 +2,25 @@
 
 // Reads all logs that match some patterns, each from the best of its holders, and passes their batches to a Sink: once,
 // in order, and with a gap in place of what nobody has. Subscribers and keepers both read like this. subscription.cpp
-// handles what arrives, and subscription_choice.cpp chooses the holders.
+// handles listings, subscription_batches.cpp the batches, and subscription_choice.cpp chooses the holders.
 //
 // Rules
-//  1. A batch from anybody but its publisher is verified, and so is each that a keeper stores. A source that sends a
-//     false one is shunned for kShunFor.
-//  2. A log is read from a source that has its next event, or will get it. A subscriber prefers a keeper, so that a
-//     publisher sends each event once. A keeper prefers the publisher.
+//  1. A holder is believed only as far as its grants go: for its own log if it may publish there, and for others if it
+//     may keep them. A batch from anybody but its publisher is verified, and so is each that a keeper stores. It needs
+//     a ticket that grants its topics. A source that sends a false one is shunned for kShunFor.
+//  2. A log is read from the source that has the first event that is not done, or will get it. A subscriber prefers a
+//     keeper, so that a publisher sends each event once. A keeper prefers the publisher. One that keeps only
+//     some of the topics is read while the publisher is away, up to the first batch of which it lacks something.
 //  3. If nothing comes for kStall although another source lists more, the source is avoided for kShunFor. The wait
 //     doubles until something comes.
 //  4. Before a hole is passed, all sources of the log are surveyed, and none of them may have any of it. Before an
 //     epoch is left, the keepers are: they may have a tail that the publisher has lost.
-//  5. Such a tail that turns up later is reported as a gap, because it would be out of order.
+//  5. Events that turn up after that come late, out of order. If a restore marker follows a position within a coarse
+//     run, the cursor cannot tell what it has read before it, and reads all of that again.
 //  6. The subscription has caught up when it has read all that its sources listed. That is reported once, and again
-//     after a source has appeared with more.
-//  7. A log of the cursor that no source lists is missed, and its publisher counts as unreachable. After kForgetAfter
-//     it is removed from the cursor.
+//     after a source has appeared with more. A keeper that is known to be away counts as unreachable.
+//  7. Of the logs that nobody lists, a cursor remembers about kDormantLogsMax, those that were listed last. One that it
+//     has forgotten is read again from its oldest event if it returns.
 
 #include <cstdint>
 #include <map>
@@ -28,18 +31,20 @@
 
 #include "base/rng.hpp"
 #include "services/topics/sources.hpp"
+#include "services/topics/state_file.hpp"
 #include "wire/event_cursor.hpp"
 
 namespace grapevine::services::topics {
 
 inline constexpr base::Duration kStall = std::chrono::seconds(3);
+inline constexpr std::size_t kDormantLogsMax = 1024;
 inline constexpr base::Duration kShunFor = std::chrono::seconds(30);
+inline constexpr base::Duration kShunMax = std::chrono::minutes(10);
 
 enum class GapReason : std::uint8_t {
-    expired,     // It is older than what any holder has.
-    missing,     // A holder has events before it, but it is damaged, was never copied, or is withheld.
-    superseded,  // The publisher had lost it, and later events were delivered before a keeper's copy turned up.
-    denied,      // No known authority had granted the topic to the publisher.
+    expired,  // It is older than what any holder has.
+    missing,  // A holder has events before it, but it is damaged, was never copied, or is withheld.
+    denied,   // No known authority had granted the topic to the publisher.
 };
 std::string_view name(GapReason reason);
 
@@ -75,14 +80,19 @@ public:
     [[nodiscard]] virtual bool is_full() const = 0;
     // Says how this node follows the log, and asks whether to read it. After false, Subscription::on_room() follows.
     [[nodiscard]] virtual bool follow(const wire::LogId& /*log*/, wire::CopyState /*state*/) { return true; }
-    // `batch` was read from `bytes`. `before` is the log's cursor without it. False: its events are malformed.
-    [[nodiscard]] virtual bool take(const wire::Batch& batch, base::Bytes&& bytes, const wire::LogCursor& before) = 0;
+    // `batch` was read from `bytes`, and `ticket` grants it. `before` is the log's cursor without it. False: its events
+    // are malformed.
+    [[nodiscard]] virtual bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
+                                    const wire::LogCursor& before) = 0;
     virtual void take(const Gap& gap, const wire::LogCursor& before) = 0;
     virtual void take(const Complaint& complaint) = 0;
     virtual void take(const CaughtUp& /*caught_up*/) {}
     virtual void take(Description&& /*description*/) {}
-    // Of a keeper: the last part of the log that is whole on its disk.
-    [[nodiscard]] virtual std::optional<wire::Span> kept(const wire::LogId& /*log*/) { return std::nullopt; }
+    // Rule 5: what is left of `done`.
+    [[nodiscard]] virtual wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done);
+    // Of a keeper: from where on it has not let the log expire, and up to where all that it took is on its disk.
+    // Nothing: it cannot tell at present.
+    [[nodiscard]] virtual std::optional<wire::Span> synced(const wire::LogId& /*log*/) { return std::nullopt; }
 
 protected:
     ~Sink() = default;
@@ -96,6 +106,7 @@ public:
         base::Rng& rng;
         Counters& counters;
         const base::EndpointId& self;
+        const StateFile& state;
     };
     Subscription(const Parts& parts, Sink& sink, wire::ReaderRole role, wire::Patterns patterns, wire::Cursor cursor);
 
@@ -104,8 +115,13 @@ public:
     // Since when more sources are expected, if they are. They are waited for up to kAnswerPatience.
     void set_searching(std::optional<base::TimePoint> since);
     void on_room();
-    // Tells the publisher what Sink::kept() says.
+    // Of a keeper: tells the publisher how much it has; and its store has less, or more, than it was given.
     void tell_kept(const wire::LogId& log);
+    void set_done(const wire::LogId& log, wire::RunSet done);
+    void on_keepers_changed() { may_have_caught_up_ = true; }
+    // Whether all sources that are there have answered, and whether one of them lists events of this log.
+    [[nodiscard]] bool is_settled() const;
+    [[nodiscard]] bool is_offered(const wire::LogId& log);
 
     // With all that the sink was given.
     [[nodiscard]] wire::Cursor cursor() const;
@@ -124,10 +140,15 @@ private:
     struct Reading {
         base::EndpointId source;
         std::uint64_t number = 0;
+        wire::Span span{};  // What is left of it. While it seeks, `from` is the position that was proven.
+        bool is_seeking = false;
     };
     struct Track {  // Of one log.
         std::optional<Reading> reading{};
         wire::Position target{};  // The furthest end that a reachable source has listed.
+        wire::Position needed{};  // The end of the last events that a batch has named, and that are not done.
+        std::vector<base::Bytes> tickets{};  // From keepers; the newest first.
+        wire::CopyState copy = wire::CopyState::idle;
         bool is_behind = true;
         std::uint64_t survey = 0;
         Sources::Thorough thorough = Sources::Thorough::no;
@@ -141,7 +162,7 @@ private:
     struct Offer {  // What one source can do for a log.
         Source* source = nullptr;
         Holding* holding = nullptr;  // Null: a keeper that will have it.
-        std::optional<wire::Position> next{};
+        std::optional<wire::Span> next{};
         int rank = 0;  // Lower is better.
     };
 
@@ -151,60 +172,83 @@ private:
     void on_changed(const Source& source) override;
 
     void read_link(LinkId link);
+    void answer_leaving();
     void on_frame(Source& source, wire::LogFrame& frame);
     void on_listed(Source& source, wire::LogListed& listed);
     void on_list_end(Source& source, const wire::ListEnd& end);
+    [[nodiscard]] Cover cover_of(const Source& source, const wire::LogId& log);
+    [[nodiscard]] bool make_track_room(const Source& source, const wire::LogId& log);
+    [[nodiscard]] wire::Position whole_until(const wire::LogId& log, const Holding& publisher) const;
+    void complain(Source& source, const std::string& text);
+    [[nodiscard]] bool make_cursor_room();
+    void forget_dormant(std::size_t keep);
+
+    // subscription_batches.cpp
+    void on_ticket(const wire::LogId& log, base::Bytes& ticket);
+    // The ticket that grants all topics of the batch. Nothing: there is none.
+    [[nodiscard]] std::optional<base::ByteView> ticket_for(const Source& source, const wire::Batch& batch);
+    // Rule 2, for a source that keeps only some of the topics.
+    [[nodiscard]] bool is_whole_and_next(const Source& source, const wire::Batch& batch);
     void on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes);
-    // False: the read was stopped.
-    [[nodiscard]] bool pass_to(Source& source, const wire::Batch& batch, std::optional<GapReason> unusable);
+    void take_batch(Source& source, const wire::Batch& batch, base::Bytes& bytes);
+    void take_without_denied(Source& source, const wire::Batch& batch);
+    void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
+    // False: it must wait for a survey, or for events before it.
+    [[nodiscard]] bool pass_to(const wire::Batch& batch, std::optional<GapReason> unusable);
+    void report_lost(const wire::LogId& log, const wire::Span& span);
+    void report_gap(const wire::LogId& log, wire::Span span, GapReason reason);
+    void on_begin(Source& source, const wire::LogId& log, wire::Position position);
     void on_skip(Source& source, const wire::LogId& log, const wire::Span& span);
     void on_end(Source& source, const wire::LogId& log, wire::Position end);
     void on_progress(const wire::LogId& log, Track& track);
-    void report_gap(const wire::LogId& log, wire::Span span, GapReason reason);
-    void complain(Source& source, const std::string& text);
-    [[nodiscard]] bool make_cursor_room();
-    [[nodiscard]] std::uint32_t today() const;
 
     // subscription_choice.cpp
+    // The first events that it may have and that are not done.
+    [[nodiscard]] std::optional<wire::Span> next_of(const wire::LogId& log, const Holding& holding) const;
     void choose(const wire::LogId& log, Track& track);
+    void choose_source(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void end_track(const wire::LogId& log, Track& track);
     void choose_start(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
-    [[nodiscard]] bool follow(const wire::LogId& log, const std::vector<Source*>& sources, wire::Position position);
+    [[nodiscard]] bool follow(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     [[nodiscard]] std::vector<Offer> offers(const wire::LogId& log, const Track& track,
-                                            const std::vector<Source*>& sources, wire::Position position);
-    [[nodiscard]] int rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival,
-                           wire::Position position) const;
+                                            const std::vector<Source*>& sources);
+    [[nodiscard]] int rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival) const;
     void check_stall(Track& track, const std::vector<Offer>& offers);
-    void report_lost_tail(const wire::LogId& log, wire::Position end);
-    void report_lost_tails(const wire::LogId& log, const std::vector<Source*>& sources);
     void report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     // Rule 4.
     [[nodiscard]] bool may_pass(const wire::LogId& log, Track& track, wire::Position target,
                                 Sources::Thorough thorough);
     [[nodiscard]] bool is_surveyed(const wire::LogId& log, const Track& track);
     [[nodiscard]] GapReason reason_of(const wire::LogId& log, wire::Position from);
-    void read(const wire::LogId& log, Track& track, Source& source);
+    void read(const wire::LogId& log, Track& track, Source& source, std::variant<wire::Span, wire::ReadStart> what);
+    void end_read(Track& track);
+    // The same, and it chooses again.
     void stop(Track& track);
     void check_caught_up();
-    [[nodiscard]] bool is_forgotten(const wire::LogCursor& log) const;
     [[nodiscard]] bool has_unread(const Source& source) const;
+    void add_away_keepers(std::vector<Awaited>& all) const;
 
     Port& port_;
     Links& links_;
     Counters& counters_;
     base::EndpointId self_;
+    const StateFile& state_;
     Sink& sink_;
     wire::ReaderRole role_;
     wire::Patterns patterns_;
     wire::Cursor cursor_;
     std::uint64_t salt_;  // Spreads subscribers over keepers.
     base::TimePoint began_;
-    std::uint64_t age_at_begin_ms_;  // Of a start by ReadStart::Kind::stored.
+    std::uint64_t began_unix_ms_;
+    std::uint32_t listings_ = 0;  // For wire::LogCursor::listed.
     Sources sources_;
     std::map<wire::LogId, Track> tracks_;
     std::map<std::uint64_t, wire::LogId> reads_;
     std::uint64_t last_read_ = 0;
     std::set<LinkId> ready_;
+    std::set<LinkId> leaving_;  // Their sources wait to hear that all was read.
     std::set<wire::LogId> dirty_;
+    std::set<wire::LogId> behind_;  // Of the tracks that are not dirty: those that have not caught up.
     bool was_full_ = false;
     bool owes_caught_up_ = true;
     bool may_have_caught_up_ = true;

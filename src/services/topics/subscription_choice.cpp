@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/units.hpp"
-#include "services/topics/store.hpp"
 #include "services/topics/subscription.hpp"
 
 namespace grapevine::services::topics {
@@ -22,44 +21,62 @@ Holding* holding_of(Source& source, const wire::LogId& log) {
 
 }  // namespace
 
-void Subscription::read(const wire::LogId& log, Track& track, Source& source) {
-    if (track.reading && track.reading->source == source.info.id) return;
-    stop(track);
-    if (source.state != Source::State::open) return;
-    track.reading = Reading{source.info.id, ++last_read_};
-    reads_[last_read_] = log;
-    ++source.reads;
-    wire::ReadLog request{last_read_, log, cursor_.start};
-    if (const auto entry = cursor_.logs.find(log); entry != cursor_.logs.end()) {
-        request.from = entry->second.position();
-    } else if (cursor_.start.kind == wire::ReadStart::Kind::stored) {
-        // The request takes time to arrive, and clocks count whole milliseconds: rather too early than too late.
-        const base::Duration age = port_.now() - began_ + source.round_trip + std::chrono::milliseconds(1);
-        const auto age_ms = age_at_begin_ms_ + static_cast<std::uint64_t>(base::in_ms(age));
-        request.from = wire::ReadStart{cursor_.start.kind, age_ms};
-    }
-    links_.send(source.link, request);
+std::optional<wire::Span> Subscription::next_of(const wire::LogId& log, const Holding& holding) const {
+    static const wire::RunSet kNothing;
+    const auto cursor = cursor_.logs.find(log);
+    const auto track = tracks_.find(log);
+    const wire::RunSet& done = cursor == cursor_.logs.end() ? kNothing : cursor->second.done;
+    return done.first_lacking(holding.spans, holding.lacks,
+                              track == tracks_.end() ? wire::Position() : track->second.needed);
 }
 
-void Subscription::stop(Track& track) {
+// A read goes on if it will come to what is wanted.
+void Subscription::read(const wire::LogId& log, Track& track, Source& source,
+                        std::variant<wire::Span, wire::ReadStart> what) {
+    const auto* span = std::get_if<wire::Span>(&what);
+    if (track.reading && track.reading->source == source.info.id && span != nullptr &&
+        track.reading->span.from <= span->from && track.reading->span.to == span->to)
+        return;
+    if (source.state != Source::State::open || !track.reading || track.reading->source != source.info.id)
+        end_read(track);
+    if (source.state != Source::State::open) return;
+    if (track.reading) {
+        reads_.erase(track.reading->number);
+        source.reads.erase(track.reading->number);
+    }
+    track.reading = Reading{source.info.id, ++last_read_, span != nullptr ? *span : wire::Span(), span == nullptr};
+    reads_[last_read_] = log;
+    source.reads.insert(last_read_);
+    links_.send(source.link, wire::ReadLog{last_read_, log, what});
+}
+
+void Subscription::end_read(Track& track) {
     const auto reading = std::exchange(track.reading, std::nullopt);
     if (!reading) return;
     reads_.erase(reading->number);
     Source& source = *sources_.find(reading->source);
-    if (--source.reads == 0) sources_.reconsider();
+    source.reads.erase(reading->number);
+    if (source.reads.empty()) sources_.reconsider();
     if (source.state == Source::State::open) links_.send(source.link, wire::StopRead{reading->number});
 }
 
-bool Subscription::follow(const wire::LogId& log, const std::vector<Source*>& sources, wire::Position position) {
+void Subscription::stop(Track& track) {
+    if (track.reading) dirty_.insert(reads_.at(track.reading->number));
+    end_read(track);
+}
+
+bool Subscription::follow(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const bool has_publisher = !sources.empty() && sources[0]->info.id == log.publisher && sources[0]->is_listed;
     const Holding* held = has_publisher ? holding_of(*sources[0], log) : nullptr;
-    if (held == nullptr) return sink_.follow(log, wire::CopyState::idle);
-    return sink_.follow(log, held->next(position) ? wire::CopyState::catching_up : wire::CopyState::current);
+    track.copy = held == nullptr       ? wire::CopyState::idle
+                 : next_of(log, *held) ? wire::CopyState::catching_up
+                                       : wire::CopyState::current;
+    return sink_.follow(log, track.copy);
 }
 
 // The publisher knows best what it had stored when. A keeper may have what the publisher has let expire.
 void Subscription::choose_start(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
-    const bool prefers_publisher = cursor_.start.kind == wire::ReadStart::Kind::stored;
+    const bool prefers_publisher = cursor_.start.is_by_age();
     Source* best = nullptr;
     for (Source* source : sources) {
         const bool is_preferred = (source->info.id == log.publisher) == prefers_publisher;
@@ -70,22 +87,31 @@ void Subscription::choose_start(const wire::LogId& log, Track& track, const std:
     track.is_behind = best != nullptr;
     if (best == nullptr || track.reading) return;
     if (best->state != Source::State::open) return sources_.need(*best);
-    read(log, track, *best);
+    // Rather too early than too late: the request takes time to arrive, and clocks count whole milliseconds. Only the
+    // wall clock has gone on while this host slept.
+    const std::uint64_t by_wall_ms = port_.unix_ms() - std::min(port_.unix_ms(), began_unix_ms_);
+    const auto running_ms = static_cast<std::uint64_t>(base::in_ms(port_.now() - began_));
+    wire::ReadStart start = cursor_.start;
+    start.older_than_ms +=
+        std::max(running_ms, by_wall_ms) + static_cast<std::uint64_t>(base::in_ms(best->round_trip)) + 1;
+    read(log, track, *best, start);
 }
 
-int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival,
-                       wire::Position position) const {
+int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival) const {
+    const wire::Position position = cursor_.logs.at(log).done.end();
     const base::EndpointId& id = offer.source->info.id;
     const bool is_current = track.reading && track.reading->source == id;
     const bool is_fit = offer.next || !has_rival;
     const int avoided = offer.holding != nullptr && offer.holding->avoided_until > port_.now() ? kAvoided : 0;
     if (id == log.publisher) {
-        const bool is_first = id == self_ || role_ == wire::ReaderRole::keeper;
+        // A publisher that was restored learns from the read that it must go on in a higher epoch.
+        const bool is_restored = offer.holding->end.epoch < position.epoch;
+        const bool is_first = id == self_ || role_ == wire::ReaderRole::keeper || is_restored;
         return !is_fit && !is_current ? kUnfit : avoided + (is_first ? 0 : 2);
     }
     const auto state = offer.holding != nullptr ? offer.holding->state : wire::CopyState::catching_up;
     const bool will_get_it = state != wire::CopyState::idle && role_ == wire::ReaderRole::subscriber &&
-                             (offer.holding == nullptr || offer.holding->lacks_until <= position);
+                             (offer.holding == nullptr || offer.holding->lacks.end() <= position);
     const bool is_far_behind = track.reading && !is_current && state != wire::CopyState::current &&
                                (offer.holding == nullptr || offer.holding->end < position);
     if (offer.next || (will_get_it && !is_far_behind)) return avoided + 1;
@@ -94,20 +120,30 @@ int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& 
 
 // The best first. A source that lacks the next event is unfit if another one has it.
 std::vector<Subscription::Offer> Subscription::offers(const wire::LogId& log, const Track& track,
-                                                      const std::vector<Source*>& sources, wire::Position position) {
+                                                      const std::vector<Source*>& sources) {
     std::vector<Offer> all;
-    std::optional<wire::Position> least;
+    std::optional<wire::Span> least;
     for (Source* source : sources) {
         Holding* holding = holding_of(*source, log);
         const bool will_keep = source->keeps_all && role_ == wire::ReaderRole::subscriber && holding == nullptr &&
                                source->info.id != log.publisher;
         if (!source->is_listed || (holding == nullptr && !will_keep)) continue;
         const Offer& offer =
-            all.emplace_back(source, holding, holding != nullptr ? holding->next(position) : std::nullopt);
-        if (offer.next && (!least || *offer.next < *least)) least = offer.next;
+            all.emplace_back(source, holding, holding != nullptr ? next_of(log, *holding) : std::nullopt);
+        if (offer.next && (!least || offer.next->from < least->from)) least = offer.next;
     }
-    for (Offer& offer : all)
-        offer.rank = offer.next > least ? kUnfit : rank(log, track, offer, least.has_value(), position);
+    if (!least && sources_.is_absent(log.publisher)) {
+        for (Source* source : sources) {
+            const auto part = source->is_listed ? source->logs.find(log) : source->logs.end();
+            if (part == source->logs.end() || !part->second.is_partial || least) continue;
+            if ((least = next_of(log, part->second))) all.emplace_back(source, &part->second, least);
+        }
+    }
+    // Nobody waits for a hole to be filled as for the next event.
+    for (Offer& offer : all) {
+        const bool is_unfit = offer.next ? offer.next->from > least->from : least && least->to != wire::kBeyondAll;
+        offer.rank = is_unfit ? kUnfit : rank(log, track, offer, least.has_value());
+    }
     std::ranges::sort(all, {}, [&](const Offer& offer) {
         const HolderInfo& info = offer.source->info;
         const bool is_current = track.reading && track.reading->source == info.id;
@@ -118,45 +154,60 @@ std::vector<Subscription::Offer> Subscription::offers(const wire::LogId& log, co
 }
 
 void Subscription::check_stall(Track& track, const std::vector<Offer>& offers) {
-    const auto is_other = [&](const Offer& offer) {
-        return offer.next && offer.rank < kUnfit && offer.source != offers.front().source;
-    };
+    const auto is_other = [&](const Offer& offer) { return offer.next && offer.source != offers.front().source; };
     if (!track.reading || std::ranges::none_of(offers, is_other)) return track.stall_at.reset();
     if (!track.stall_at) track.stall_at = port_.now() + track.patience;
-    stall_at_ = base::earliest(stall_at_, track.stall_at);
-    if (*track.stall_at > port_.now()) return;
+    if (*track.stall_at > port_.now()) return void(stall_at_ = base::earliest(stall_at_, track.stall_at));
+    Source& source = *offers.front().source;
+    if (std::ranges::none_of(offers, [&](const Offer& offer) { return is_other(offer) && offer.rank < kUnfit; })) {
+        // The others have only later events, so it is waited for as long as it sends anything.
+        track.stall_at = source.heard_at + kShunFor;
+        if (*track.stall_at > port_.now()) return void(stall_at_ = base::earliest(stall_at_, track.stall_at));
+        return complain(source, "it does not send the events that it lists");
+    }
     ++counters_.stalls;
     const wire::LogId log = reads_.at(track.reading->number);
-    offers.front().source->logs[log].avoided_until = port_.now() + kShunFor + track.patience;
+    source.logs[log].avoided_until = port_.now() + kShunFor + track.patience;
     track.patience = std::min(2 * track.patience, kReturnPatience);
     track.stall_at.reset();
     stop(track);
     sources_.reconsider();
-    dirty_.insert(log);
+}
+
+// A log of which nothing signed was read takes no place in the cursor.
+void Subscription::end_track(const wire::LogId& log, Track& track) {
+    end_read(track);
+    (void)sink_.follow(log, wire::CopyState::idle);
+    const auto cursor = cursor_.logs.find(log);
+    if (cursor != cursor_.logs.end()) cursor->second.listed = listings_++;
+    if (cursor != cursor_.logs.end() && cursor->second.done.empty()) cursor_.logs.erase(cursor);
+    behind_.erase(log);
+    tracks_.erase(log);
 }
 
 void Subscription::choose(const wire::LogId& log, Track& track) {
     may_have_caught_up_ = true;
     const std::vector<Source*> sources = sources_.of(log.publisher);
-    if (std::ranges::none_of(sources, [&](const Source* source) { return source->logs.contains(log); })) {
-        stop(track);
-        (void)sink_.follow(log, wire::CopyState::idle);
-        if (cursor_.logs.contains(log)) cursor_.logs.at(log).listed_day = today();
-        return (void)tracks_.erase(log);
-    }
+    if (std::ranges::none_of(sources, [&](const Source* source) { return source->logs.contains(log); }))
+        return end_track(log, track);
+    choose_source(log, track, sources);
+    track.is_behind ? (void)behind_.insert(log) : (void)behind_.erase(log);
+}
+
+void Subscription::choose_source(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     if (!cursor_.logs.contains(log)) {
-        if (cursor_.start.kind != wire::ReadStart::Kind::start) return choose_start(log, track, sources);
+        if (cursor_.start != wire::ReadStart()) return choose_start(log, track, sources);
         if (!make_cursor_room()) return;
     }
-    const wire::Position position = cursor_.logs[log].position();
-    if (role_ == wire::ReaderRole::keeper && !follow(log, sources, position)) return stop(track);
-    report_lost_tails(log, sources);
-    const std::vector<Offer> all = offers(log, track, sources, position);
-    track.target = position;
+    const wire::Position top = cursor_.logs[log].done.end();
+    if (role_ == wire::ReaderRole::keeper && !follow(log, track, sources)) return end_read(track);
+    const std::vector<Offer> all = offers(log, track, sources);
+    track.target = top;
     std::optional<wire::Position> least;
     for (const Offer& offer : all) {
-        if (offer.next) track.target = std::max(track.target, offer.holding->spans.back().to);
-        if (offer.next && (!least || *offer.next < *least)) least = offer.next;
+        if (offer.next && !offer.holding->is_partial)
+            track.target = std::max(track.target, offer.holding->spans.back().to);
+        if (offer.next && (!least || offer.next->from < *least)) least = offer.next->from;
     }
     if (track.blocked_at &&
         ((least && *least < *track.blocked_at) || may_pass(log, track, *track.blocked_at, track.block)))
@@ -165,43 +216,26 @@ void Subscription::choose(const wire::LogId& log, Track& track) {
     if (!track.is_behind) report_lost_end(log, track, sources);
     if (all.empty() || all.front().rank == kUnfit || track.blocked_at) {
         track.stall_at.reset();
-        return stop(track);
+        return end_read(track);
     }
-    Source& best = *all.front().source;
-    read(log, track, best);
-    if (least && !track.reading && best.state != Source::State::listing) sources_.need(best);
+    const Offer& best = all.front();
+    const wire::Run* lacking = best.holding != nullptr ? best.holding->lacks.at(top) : nullptr;
+    read(log, track, *best.source,
+         best.next.value_or(wire::Span{lacking != nullptr ? lacking->to : top, wire::kBeyondAll}));
+    if (least && !track.reading && best.source->state != Source::State::listing) sources_.need(*best.source);
     check_stall(track, all);
 }
 
-void Subscription::report_lost_tail(const wire::LogId& log, wire::Position end) {
-    const auto lost = role_ == wire::ReaderRole::subscriber ? cursor_.logs.at(log).missed_until(end) : std::nullopt;
-    if (lost) report_gap(log, *lost, GapReason::superseded);
-}
-
-void Subscription::report_lost_tails(const wire::LogId& log, const std::vector<Source*>& sources) {
-    for (Source* source : sources) {
-        const Holding* holding = holding_of(*source, log);
-        if (holding == nullptr) continue;
-        for (const wire::Span& span : holding->spans)
-            report_lost_tail(log, span.to);
-        report_lost_tail(log, holding->end);
-    }
-}
-
-// Nothing signed says where such a gap ends, so the cursor does not move.
+// Nothing signed says where such a gap ends.
 void Subscription::report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
-    wire::LogCursor& cursor = cursor_.logs.at(log);
+    const wire::LogCursor& cursor = cursor_.logs.at(log);
     wire::Position end;
     for (Source* source : sources)
         if (const Holding* holding = holding_of(*source, log); holding != nullptr && source->is_listed)
             end = std::max(end, holding->end);
-    if (end <= cursor.position() || end <= cursor.gap_end) return;
+    if (end <= cursor.done.end() || end <= cursor.gap_end) return;
     track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
-    if (track.is_behind) return;
-    const wire::Position from = std::max(cursor.position(), cursor.gap_end);
-    ++counters_.gaps;
-    sink_.take(Gap{log, {from, end}, reason_of(log, from)}, cursor);
-    cursor.gap_end = end;
+    if (!track.is_behind) report_lost(log, {cursor.done.end(), end});
 }
 
 bool Subscription::is_surveyed(const wire::LogId& log, const Track& track) {
@@ -229,14 +263,14 @@ bool Subscription::may_pass(const wire::LogId& log, Track& track, wire::Position
             for (Source* source : sources_.of(log.publisher))
                 if (source->is_given_up) sources_.ask(*source, track.survey, thorough);
     }
-    const wire::Position position = cursor_.logs.at(log).position();
     const auto may_have_it = [&](Source* source) {
         const Holding* holding = holding_of(*source, log);
         if (holding == nullptr) return false;
-        if (const auto next = holding->next(position)) return *next < target;
+        if (const auto next = next_of(log, *holding); next && (source->is_listed || next->to == wire::kBeyondAll))
+            return next->from < target;
         // A source that is lost has probably got more since it listed the log.
         const bool was_growing = holding->state != wire::CopyState::idle || source->info.id == log.publisher;
-        return thorough == Sources::Thorough::yes && !source->is_listed && was_growing && holding->lacks_until < target;
+        return thorough == Sources::Thorough::yes && !source->is_listed && was_growing && holding->lacks.end() < target;
     };
     return is_surveyed(log, track) && std::ranges::none_of(sources_.of(log.publisher), may_have_it);
 }
@@ -252,36 +286,54 @@ GapReason Subscription::reason_of(const wire::LogId& log, wire::Position from) {
 }
 
 bool Subscription::has_unread(const Source& source) const {
-    return std::ranges::any_of(source.logs, [&](const auto& entry) {
-        const auto cursor = cursor_.logs.find(entry.first);
-        return entry.second.next(cursor == cursor_.logs.end() ? wire::Position() : cursor->second.position())
-            .has_value();
+    return std::ranges::any_of(source.logs,
+                               [&](const auto& entry) { return next_of(entry.first, entry.second).has_value(); });
+}
+
+bool Subscription::is_offered(const wire::LogId& log) {
+    return std::ranges::any_of(sources_.of(log.publisher), [&](const Source* source) {
+        const auto holding = source->logs.find(log);
+        return holding != source->logs.end() && !holding->second.spans.empty();
     });
+}
+
+void Subscription::add_away_keepers(std::vector<Awaited>& all) const {
+    const auto add = [&](const base::EndpointId& keeper, std::string why) {
+        const bool is_named = std::ranges::count(all, std::optional(keeper), &Awaited::holder) > 0;
+        if (!is_named && keeper != self_ && sources_.is_absent(keeper) && !port_.is_member(keeper))
+            all.push_back({keeper, std::move(why)});
+    };
+    for (const auto& [id, keeper] : state_.keepers())
+        if (!keeper.is_remote && keeper.keeps.may_match(patterns_)) add(id, "this keeper is away");
+    for (const auto& [id, source] : sources_.all())
+        for (const base::EndpointId& keeper : source.away)
+            add(keeper, "this keeper is away, says " + id.short_hex());
 }
 
 std::vector<Awaited> Subscription::awaited() const {
     std::vector<Awaited> all;
     if (searching_since_) all.push_back({std::nullopt, "this node is looking for its mesh, or for holders in others"});
-    for (const auto& [log, cursor] : cursor_.logs)
-        if (role_ == wire::ReaderRole::subscriber && !tracks_.contains(log) && sources_.is_absent(log.publisher) &&
-            !is_forgotten(cursor) && (all.empty() || all.back().holder != log.publisher))
-            all.push_back({log.publisher, "it is away, and no keeper of its events is here"});
+    add_away_keepers(all);
     for (const auto& [id, source] : sources_.all()) {
         const auto is_only_part = [&](const auto& entry) {
-            const auto track = tracks_.find(entry.first);
-            return entry.second.is_partial && track != tracks_.end() && track->second.target < entry.second.end &&
-                   !track->second.reading && sources_.is_absent(entry.first.publisher);
+            const auto track = entry.second.is_partial ? tracks_.find(entry.first) : tracks_.end();
+            return track != tracks_.end() && track->second.target < entry.second.end &&
+                   sources_.is_absent(entry.first.publisher);
         };
-        const auto is_behind = [&](const auto& entry) {
-            const auto track = tracks_.find(entry.first);
-            return track != tracks_.end() && track->second.is_behind && !track->second.reading;
+        const auto is_stuck = [&](const wire::LogId& log) {
+            return source.logs.contains(log) && !tracks_.at(log).reading;
         };
-        if (source.is_gone ? has_unread(source) || std::ranges::any_of(source.logs, is_behind)
+        const auto is_read_there = [&](const wire::LogId& log) {
+            const std::optional<Reading>& reading = tracks_.at(log).reading;
+            return reading && reading->source == id;
+        };
+        if (std::ranges::count(all, std::optional(id), &Awaited::holder) > 0) continue;
+        if (source.is_gone ? has_unread(source) || std::ranges::any_of(behind_, is_stuck)
                            : !source.is_listed && (source.is_given_up || sources_.is_awaited(source)))
             all.push_back({id, source.error.empty() ? "it has not answered yet" : source.error});
-        else if (source.reads > 0 && has_unread(source))
+        else if (!source.reads.empty() && std::ranges::any_of(behind_, is_read_there))
             all.push_back({id, "it has events that were not read yet"});
-        else if (std::ranges::any_of(source.logs, is_only_part))
+        else if (source.has_partial && std::ranges::any_of(source.logs, is_only_part))
             all.push_back(
                 {id, "it keeps only some of these topics, and their publisher is away; use a narrower pattern"});
     }
@@ -292,26 +344,26 @@ std::uint64_t Subscription::lag() const {
     std::uint64_t events = 0;
     for (const auto& [id, track] : tracks_)
         if (const auto cursor = cursor_.logs.find(id); cursor != cursor_.logs.end())
-            events += track.target.offset - std::min(track.target.offset, cursor->second.position().offset);
+            events += track.target.offset - std::min(track.target.offset, cursor->second.done.end().offset);
     return events;
 }
 
-void Subscription::check_caught_up() {
-    if (role_ == wire::ReaderRole::keeper || search_until_ || (!owes_caught_up_ && unreachable_ == 0)) return;
-    if (std::ranges::any_of(tracks_, [](const auto& entry) { return entry.second.is_behind; })) return;
-    if (std::ranges::any_of(sources_.all(), [&](const auto& entry) { return sources_.is_awaited(entry.second); }))
-        return;
-    const std::size_t unreachable = awaited().size();
-    if (!std::exchange(owes_caught_up_, false) && unreachable > 0) return;
-    unreachable_ = unreachable;
-    sink_.take(CaughtUp{unreachable});
-    if (unreachable > 0) return;
-    std::erase_if(cursor_.logs,
-                  [&](const auto& entry) { return is_forgotten(entry.second) && !tracks_.contains(entry.first); });
+bool Subscription::is_settled() const {
+    return !search_until_ &&
+           std::ranges::none_of(sources_.all(), [&](const auto& entry) { return sources_.is_awaited(entry.second); });
 }
 
-bool Subscription::is_forgotten(const wire::LogCursor& log) const {
-    return std::chrono::days(today() - std::min(today(), log.listed_day)) > kForgetAfter;
+// The logs of a keeper that is away are not dormant.
+void Subscription::check_caught_up() {
+    const bool is_crowded = cursor_.logs.size() > tracks_.size() + kDormantLogsMax + kDormantLogsMax / 16;
+    if (role_ == wire::ReaderRole::keeper || (!owes_caught_up_ && unreachable_ == 0 && !is_crowded)) return;
+    if (!behind_.empty() || !dirty_.empty() || !is_settled()) return;
+    const std::size_t unreachable = awaited().size();
+    if (unreachable == 0 && is_crowded) forget_dormant(kDormantLogsMax);
+    if (!std::exchange(owes_caught_up_, false) && (unreachable > 0 || unreachable_ == 0)) return;
+    unreachable_ = unreachable;
+    cursor_.is_new = false;
+    sink_.take(CaughtUp{unreachable});
 }
 
 }  // namespace grapevine::services::topics

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,10 +31,11 @@ struct Config {
 // Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs.
 struct DiskOp {
     enum class Kind : std::uint8_t {
-        list,    // All files.
+        list,    // All files. A folder that cannot be read is listed as one, with a last '/'.
         read,    // `size` bytes from `at`, or fewer at the end of the file.
-        write,   // `data` at `at`; makes the file and its folders. Done when all of that is synced.
-        seal,    // Syncs the file, renames it to `to`, and then cuts it to `size`.
+        write,   // `data` at `at`, synced. At 0 it makes the file anew, and its folders. Errors: not_found, also if
+                 // the file is shorter than `at`.
+        rename,  // Syncs the file if it can, and renames it to `to`; makes the folders.
         remove,  // The file, and folders that are empty then.
     };
     Kind kind = Kind::list;
@@ -48,6 +50,9 @@ struct DiskResult {
     base::Bytes data{};
     std::map<std::string, std::uint64_t> files{};  // With their sizes.
 };
+
+// Numbers an operation, and passes it on.
+using SubmitOp = std::function<std::uint64_t(DiskOp)>;
 
 struct SubscriptionId {
     std::uint64_t value = 0;
@@ -69,14 +74,24 @@ struct PublishRoom {};
 struct Warning {
     std::string text;
 };
-// For the node's health: a log cannot be written. An empty text ends that.
+// For the node's health. An empty text ends it.
 struct LogTrouble {
+    enum class Kind : std::uint8_t {
+        files,   // A log cannot be written or read.
+        copies,  // Events are less safe than they should be, or were lost.
+    };
+    std::string subject, text;
+    Kind kind = Kind::files;
+};
+// Events were lost here. The engine makes a Warning of it, and a LogTrouble that lasts some minutes.
+struct Incident {
     std::string subject, text;
 };
 using Report = std::variant<DiskOp, Readable, Acknowledged, PublishRoom, Warning, LogTrouble>;
 
 struct Counters {
     std::uint64_t published = 0, refused = 0, received = 0, kept = 0, gaps = 0;   // Events, but for the gaps.
+    std::uint64_t duplicates = 0, dropped_uncopied = 0;                           // Events.
     std::uint64_t bytes_sent = 0, bytes_received = 0;                             // Of batches.
     std::uint64_t forged = 0, stalls = 0, readers_refused = 0, wakes = 0;         // Of other nodes.
     std::uint64_t syncs = 0, disk_errors = 0, damaged = 0, segments_expired = 0;  // Of the logs here.

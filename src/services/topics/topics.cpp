@@ -26,6 +26,9 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
       grants_(credentials_, context.key.id()),
       engine_(std::move(config), *this, context.key, context.rng),
       finder_(context, credentials_, lookups_, others.messenger, engine_) {
+    // Already in the first digest, or its mesh would think that a keeper which restarts has stopped keeping.
+    offered_ = engine_.holdings();
+    context_.kernel.offer(offered_);
     lookups_.on_backbone_change([this](const fabric::Effects& changes) {
         const auto is_news = [](const fabric::Effect& change) {
             return !std::holds_alternative<fabric::Refused>(change) &&
@@ -36,6 +39,9 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
     credentials_.on_change([this] {
         finder_.refresh();
         check_keep_grants();
+    });
+    credentials_.on_removal([this](const base::EndpointId& node) {
+        if (!credentials_.is_member(node)) engine_.forget_keeper(node);
     });
 }
 
@@ -96,6 +102,16 @@ std::optional<topics::Item> Topics::next(topics::SubscriptionId id) {
     return item;
 }
 
+base::Result<std::uint64_t> Topics::purge(const topics::Purge& what, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    return engine_.purge(what);
+}
+
+bool Topics::forget_keeper(const base::EndpointId& id, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    return engine_.forget_keeper(id);
+}
+
 void Topics::on_disk(topics::DiskResult result, base::TimePoint now) {
     const node::Kernel::Input input(context_.kernel, now);
     engine_.on_disk(std::move(result));
@@ -106,11 +122,35 @@ bool Topics::is_in_closed_mesh(const base::EndpointId& holder) const {
     return remote ? remote->is_closed : credentials_.authority().has_value();
 }
 
-// A publisher's present ticket counts, too: its mesh may have been closed since, or have changed its authority.
-bool Topics::was_granted(const base::EndpointId& holder, const wire::Batch& batch) {
+base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
+    if (node == context_.key.id()) return credentials_.own_ticket();
+    if (const directory::Entry* entry = context_.directory.find(node)) return entry->digest().ticket;
+    const auto remote = remote_tickets_.find(node);
+    return remote == remote_tickets_.end() ? base::ByteView() : remote->second;
+}
+
+// This node may keep the logs of another mesh by its ticket for that one.
+topics::Cover Topics::cover(const base::EndpointId& holder, wire::TopicRight right, std::string_view pattern) {
+    if (!is_in_closed_mesh(holder)) return topics::Cover::all;
+    if (holder == context_.key.id() && grants_.may_anywhere(right, pattern)) return topics::Cover::all;
+    return grants_.cover(ticket_of(holder), holder, right, pattern);
+}
+
+bool Topics::proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
+                    std::string_view topic) {
     if (!is_in_closed_mesh(holder)) return true;
-    const directory::Entry* publisher = context_.directory.find(batch.log.publisher);
-    return grants_.was_granted(batch, publisher != nullptr ? publisher->digest().ticket : base::ByteView());
+    if (topic.empty()) return grants_.is_known(ticket, publisher);
+    return grants_.cover(ticket, publisher, wire::TopicRight::publish, topic) == topics::Cover::all;
+}
+
+// What a member says that it keeps, as far as its ticket lets it.
+wire::TenantSet Topics::granted_keeps(const base::EndpointId& id, const wire::Digest& digest) {
+    if (digest.holdings.keeps.empty() || !is_in_closed_mesh(id)) return digest.holdings.keeps;
+    wire::TenantSet granted;
+    if (const auto ticket = wire::read_ticket(digest.ticket))
+        for (const wire::TopicGrant& grant : ticket->value.topics)
+            if (grant.right == wire::TopicRight::keep) granted.add(wire::tenant_of(grant.pattern));
+    return {granted.bits & digest.holdings.keeps.bits};
 }
 
 void Topics::on_member(const base::EndpointId& id) {
@@ -121,9 +161,10 @@ void Topics::on_member(const base::EndpointId& id) {
     if (entry == nullptr) return engine_.remove_holder(id);
     const wire::Digest& digest = entry->digest();
     engine_.holder().on_peer_changed(id);
-    if (digest.holdings.all().empty()) return engine_.remove_holder(id);
-    const wire::Holdings holdings{digest.holdings.publishes, digest.holdings.keeps};
-    engine_.set_holder({id, holdings, digest.started_unix_ms ^ base::siphash({}, digest.ticket)});
+    const bool is_seed = std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
+    const wire::Holdings holdings{digest.holdings.publishes, granted_keeps(id, digest)};
+    const std::uint64_t version = holdings.all().empty() ? 0 : base::siphash({}, digest.ticket);
+    engine_.set_holder({id, holdings, digest.started_unix_ms ^ version, false, is_seed});
 }
 
 void Topics::on_directory_changed(const directory::Effects& changes) {
@@ -186,12 +227,19 @@ void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {
     std::uint64_t bytes = 0;
     for (const auto& [id, log] : engine_.store().logs())
         bytes += log.bytes;
+    const wire::Shortfall lack = engine_.shortfall();
     node::append(counters, "events.",
                  {{"published", own.published},
                   {"refused", own.refused},
                   {"received", own.received},
                   {"kept", own.kept},
                   {"gaps", own.gaps},
+                  {"duplicates", own.duplicates},
+                  {"dropped_uncopied", own.dropped_uncopied},
+                  {"missing", lack.missing},
+                  {"under_copied", lack.under_copied},
+                  {"uncopied", lack.uncopied},
+                  {"uncopied_age_s", lack.uncopied_age_s},
                   {"bytes_sent", own.bytes_sent},
                   {"bytes_received", own.bytes_received},
                   {"forged", own.forged},

@@ -35,6 +35,8 @@ public:
     base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role, base::TimePoint now);
     void unsubscribe(topics::SubscriptionId id, base::TimePoint now);
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
+    base::Result<std::uint64_t> purge(const topics::Purge& what, base::TimePoint now);
+    bool forget_keeper(const base::EndpointId& id, base::TimePoint now);
     void on_disk(topics::DiskResult result, base::TimePoint now);
     [[nodiscard]] const topics::Engine& engine() const { return engine_; }
     [[nodiscard]] std::uint64_t unix_ms() const override;
@@ -54,6 +56,7 @@ private:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     void on_drain() override { engine_.drain(); }
     [[nodiscard]] bool is_busy() const override { return engine_.is_busy(); }
+    [[nodiscard]] bool is_handing_over() const override { return engine_.hand_over().is_waiting(); }
     void on_leave() override { engine_.stop(); }
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
@@ -77,6 +80,7 @@ private:
     std::size_t write(LinkId link, base::ByteView data) override;
     void consume(LinkId link, std::size_t bytes) override;
     void close(LinkId link) override;
+    [[nodiscard]] bool may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern);
     void connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted);
     void open_streams();
     // The engine hears of it in a later step.
@@ -87,12 +91,17 @@ private:
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override {
         return context_.directory.find(peer) != nullptr;
     }
+    [[nodiscard]] bool is_alone() const override { return is_alone_; }
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                    std::string_view pattern) override {
         return grants_.may(peer, right, pattern);
     }
-    [[nodiscard]] bool was_granted(const base::EndpointId& holder, const wire::Batch& batch) override;
-    [[nodiscard]] base::ByteView own_ticket() const override { return credentials_.own_ticket(); }
+    [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& node) const override;
+    [[nodiscard]] topics::Cover cover(const base::EndpointId& holder, wire::TopicRight right,
+                                      std::string_view pattern) override;
+    [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
+                              std::string_view topic) override;
+    [[nodiscard]] wire::TenantSet granted_keeps(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
     void check_keep_grants();
     void on_member(const base::EndpointId& id);
@@ -109,6 +118,7 @@ private:
     std::map<LinkId, Carrier> carriers_;        // As many as the engine has links.
     std::map<StreamId, LinkId> by_stream_;
     std::map<base::EndpointId, std::set<LinkId>> dialled_;
+    std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Of those that are dialled in other meshes.
     std::set<LinkId> unopened_;
     std::vector<std::pair<LinkId, topics::LinkEnd>> failed_;
     topics::Grants grants_;

@@ -1,5 +1,6 @@
 // Carries each link of the engine on a stream of its own.
 
+#include <algorithm>
 #include <utility>
 
 #include "services/topics/topics.hpp"
@@ -19,11 +20,24 @@ void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Pattern
     });
 }
 
+// This node may have the right to a pattern in another mesh only.
+bool Topics::may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern) {
+    using enum wire::TopicRight;
+    const auto may_hold = [&](auto right) {
+        return grants_.cover(digest.ticket, holder, right, pattern) != topics::Cover::none;
+    };
+    const auto may_read = [&](auto right) { return grants_.may(context_.key.id(), right, pattern).has_value(); };
+    return (may_hold(publish) || may_hold(keep)) && (!is_member(holder) || may_read(subscribe) || may_read(keep));
+}
+
 void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted) {
     Carrier& carrier = carriers_.at(link);
     if (context_.kernel.has_left()) return fail(link, {"this node has left"});
-    if (!wanted.empty() && is_in_closed_mesh(carrier.peer) && !grants_.may_hold(digest.ticket, wanted))
+    if (!wanted.empty() && is_in_closed_mesh(carrier.peer) &&
+        std::ranges::none_of(wanted,
+                             [&](const std::string& pattern) { return may_serve(carrier.peer, digest, pattern); }))
         return fail(link, {"", true});
+    if (!is_member(carrier.peer)) remote_tickets_[carrier.peer] = digest.ticket;
     carrier.is_dialled = true;
     dialled_[carrier.peer].insert(link);
     unopened_.insert(link);
@@ -114,6 +128,7 @@ void Topics::close(LinkId link) {
     links.erase(link);
     if (!links.empty()) return;
     dialled_.erase(carrier.peer);
+    remote_tickets_.erase(carrier.peer);
     streams_.release(carrier.peer);
 }
 

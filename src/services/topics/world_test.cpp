@@ -49,6 +49,10 @@ public:
         for (const Subscriber& subscriber : subscribers_)
             if (!subscriber.has_caught_up)
                 checker_.findings.push_back("subscriber " + subscriber.cursor.pattern + " never caught up");
+        for (std::size_t i = 0; i < world_.size(); ++i)
+            for (const std::string& warning : world_.node(i).warnings)
+                if (!may_miss_files_.contains(i) && warning.find("gone") != std::string::npos)
+                    checker_.findings.push_back("a false alarm: " + warning);
         return checker_;
     }
 
@@ -79,12 +83,14 @@ private:
         }
         if (roll < 90) {
             node.is_disk_full = !node.is_disk_full;
+            // A keeper that reopens what has expired cannot note that on a full disk, and misses it after a crash.
+            if (!node.config.keep.empty()) may_miss_files_.insert(node.index);
         } else if (roll < 94) {
             backups_[node.index] = node.disk;
         } else if (roll < 97) {
             crash(node);
             node.disk = backups_[node.index];
-            if (rng_.chance(0.3)) node.clock_ms -= 3'600'000;
+            if (rng_.chance(0.5)) node.clock_ms += rng_.chance(0.7) ? -3'600'000 : 40'000'000'000;
             checker_.on_amnesia(node.key.id());
         } else {
             damage(node);
@@ -94,10 +100,13 @@ private:
     // Damage at the very end of an open segment cannot be told from a torn write.
     void damage(World::Node& node) {
         if (node.disk.files.empty()) return;
+        may_miss_files_.insert(node.index);
         auto& [path, bytes] =
             *std::next(node.disk.files.begin(), static_cast<std::ptrdiff_t>(rng_.index(node.disk.files.size())));
         if (!bytes.empty()) bytes[rng_.index(bytes.size())] ^= 0x10U;
-        if (path.ends_with(".open")) checker_.on_amnesia(node.key.id());
+        const bool is_deleted = rng_.chance(0.3);
+        if (path.ends_with(".open") || is_deleted) checker_.on_amnesia(node.key.id());
+        if (is_deleted) node.disk.files.erase(std::string(path));
     }
 
     void start(World::Node& node) {
@@ -138,22 +147,15 @@ private:
         world_.settle(node);
     }
 
-    // A subscriber from now is owed what is published from then on, unless a clock is ever set back (docs/topics.md).
+    // A subscriber from now is owed what is published from then on, whatever the clocks say.
     void add_subscriber(World::Node& node) {
         static constexpr std::array<std::string_view, 5> kPatterns{"**", "a/**", "a/x", "*/x", "b/**"};
         wire::Cursor cursor{std::string(kPatterns[rng_.index(kPatterns.size())]), {}, {}};
         const bool is_from_now = rng_.chance(0.3);
-        if (is_from_now) cursor.start = {wire::ReadStart::Kind::stored, node.unix_ms()};
+        if (is_from_now) cursor.start = wire::ReadStart::ago(0);
         checker_.add_subscriber(cursor.pattern, is_from_now ? checker_.published() : 0);
         subscribers_.push_back({node.index, cursor});
         resubscribe(subscribers_.size() - 1);
-    }
-
-    [[nodiscard]] std::int64_t all_clocks() {
-        std::int64_t sum = 0;
-        for (std::size_t i = 0; i < world_.size(); ++i)
-            sum += world_.node(i).clock_ms;
-        return sum;
     }
 
     void resubscribe(std::size_t index) {
@@ -162,6 +164,7 @@ private:
         if (!node.engine) return;
         if (subscriber.id) node.engine->unsubscribe(*subscriber.id);
         subscriber.id = *node.engine->subscribe(subscriber.cursor, wire::ReaderRole::subscriber);
+        subscriber.cursor = *wire::parse_cursor(wire::cursor_text(subscriber.cursor), subscriber.cursor.pattern);
         subscriber.has_caught_up = false;
         world_.settle(node);
     }
@@ -186,8 +189,6 @@ private:
         Subscriber& subscriber = subscribers_[index];
         World::Node& node = world_.node(subscriber.node);
         if (!subscriber.id || subscriber.paused_until > world_.now()) return;
-        if (subscriber.cursor.start.kind == wire::ReadStart::Kind::stored && all_clocks() != 0)
-            checker_.set_first(index, SIZE_MAX);
         const base::TimePoint settled =
             std::min(world_.now(), subscriber.paused_until + 1s > world_.now() ? base::TimePoint() : world_.now()) -
             45s;
@@ -205,6 +206,7 @@ private:
             if (const auto* gap = std::get_if<Gap>(&*item)) checker_.on_gap(index, gap->log, gap->span, is_reachable);
             if (const auto* complaint = std::get_if<Complaint>(&*item))
                 checker_.findings.push_back("complaint: " + complaint->text);
+            if (std::holds_alternative<CaughtUp>(*item)) checker_.on_caught_up(index);
             subscriber.has_caught_up = subscriber.has_caught_up || std::holds_alternative<CaughtUp>(*item);
             stops = rng_.chance(0.003);
         }
@@ -222,23 +224,33 @@ private:
                 const World::Node& node = world_.node(i);
                 const bool covers = node.key.id() == log.publisher || wire::covers(node.config.keep, wanted.front());
                 if (node.engine && covers && counts(node) &&
-                    has(node, log, position, node.unix_ms() - static_cast<std::uint64_t>(age.count())))
+                    has(node, log, position, node.engine->state().now_ms() - static_cast<std::uint64_t>(age.count())))
                     return true;
             }
             return false;
         };
     }
 
+    // A batch that fills a hole is stored with the time of its neighbours.
+    static bool has_got_lately(const World::Node& node, const wire::LogId& log, std::uint64_t since_ms) {
+        const auto held = node.engine->store().logs().find(log);
+        return since_ms < node.engine->state().now_ms() && held != node.engine->store().logs().end() &&
+               held->second.revision > 0;
+    }
+
     static bool has(const World::Node& node, const wire::LogId& log, wire::Position position, std::uint64_t before_ms) {
         for (const auto& [path, bytes] : node.disk.files) {
-            const wire::SegmentName name = *wire::parse_segment_path(path);
-            if (name.log != log || name.first.epoch != position.epoch || name.first > position) continue;
-            if (node.is_expiring(path)) continue;
+            const auto name = wire::parse_segment_path(path);
+            if (!name || name->first != log || name->second.first.epoch != position.epoch ||
+                position < node.floor_of(log))
+                continue;
             for (base::ByteView rest = bytes; !rest.empty();) {
-                const wire::ScannedRecord record = wire::scan_record(rest, rest.size());
+                const wire::ScannedRecord record = wire::scan_record(log, rest, rest.size());
                 rest = rest.subspan(record.bytes);
-                const auto batch = wire::read_batch(record.batch);
-                if (batch && batch->first <= position && position < batch->end()) return record.stored_ms <= before_ms;
+                const auto batch = wire::read_batch(log, record.content);
+                if (batch && batch->first <= position && position < batch->end())
+                    return node.engine->state().own_time(record.stored_ms) <= before_ms &&
+                           !has_got_lately(node, log, before_ms);
             }
         }
         return false;
@@ -255,6 +267,7 @@ private:
     std::vector<Sent> awaited_;
     std::vector<Subscriber> subscribers_;
     std::vector<MemoryDisk> backups_;
+    std::set<std::size_t> may_miss_files_;
 };
 
 TEST(Histories, NothingIsMissedInSilence) {

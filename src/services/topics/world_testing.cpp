@@ -29,8 +29,26 @@ std::uint64_t World::Node::unix_ms() const {
 }
 
 bool World::Node::is_member(const base::EndpointId& peer) const {
-    const std::size_t other = world_.by_id_.at(peer);
-    return members_.contains(other) && !is_remote && !world_.node(other).is_remote;
+    const auto other = world_.by_id_.find(peer);
+    return other != world_.by_id_.end() && members_.contains(other->second) && !is_remote &&
+           !world_.node(other->second).is_remote;
+}
+
+base::ByteView World::Node::ticket_of(const base::EndpointId& node) const {
+    const auto other = world_.by_id_.find(node);
+    const bool is_there = other != world_.by_id_.end() && (other->second == index || members_.contains(other->second));
+    return is_there ? base::as_bytes(world_.node(other->second).ticket) : base::ByteView();
+}
+
+Cover World::Node::cover(const base::EndpointId& holder, wire::TopicRight right, std::string_view pattern) {
+    const Node& other = world_.node(world_.by_id_.at(holder));
+    if (right == wire::TopicRight::keep) return other.may_keep ? Cover::all : Cover::none;
+    return wire::overlaps(other.ticket, pattern) ? Cover::part : Cover::none;
+}
+
+bool World::Node::proves(const base::EndpointId&, base::ByteView shown, const base::EndpointId&,
+                         std::string_view topic) {
+    return !shown.empty() && (topic.empty() || wire::covers(base::as_text(shown), topic));
 }
 
 void World::Node::inject(std::size_t n, base::ByteView data) {
@@ -64,8 +82,9 @@ base::Bytes World::Node::tampered(End& end, base::ByteView data) {
     base::Bytes out;
     end.sent.feed(data);
     while (auto frame = *end.sent.next()) {
+        if (lie) lie(*frame);
         auto* batch = std::get_if<wire::ReadBatch>(&*frame);
-        if (batch == nullptr || tamper(batch->batch)) wire::append_frame(out, *frame);
+        if (batch == nullptr || !tamper || tamper(batch->batch)) wire::append_frame(out, *frame);
     }
     return out;
 }
@@ -75,12 +94,12 @@ std::size_t World::Node::write(LinkId link, base::ByteView data) {
     const auto found = ends_.find(link);
     if (found == ends_.end()) return 0;
     End& end = found->second;
-    const std::size_t taken = tamper ? data.size() : std::min(data.size(), end.credit);
+    const std::size_t taken = tamper || lie ? data.size() : std::min(data.size(), end.credit);
     end.credit -= std::min(end.credit, taken);
     end.is_blocked = taken < data.size();
     world_.bytes += taken;
-    base::Bytes sent =
-        tamper ? tampered(end, data) : base::Bytes(data.begin(), data.begin() + static_cast<std::ptrdiff_t>(taken));
+    base::Bytes sent = tamper || lie ? tampered(end, data)
+                                     : base::Bytes(data.begin(), data.begin() + static_cast<std::ptrdiff_t>(taken));
     world_.send(*this, end.peer, [this, link, other = *end.other, sent = std::move(sent)](Node& there) {
         const auto theirs = there.ends_.find(other);
         if (theirs != there.ends_.end() && theirs->second.peer == index && theirs->second.other == link)
@@ -126,14 +145,16 @@ void World::Node::report(Report report) {
 }
 
 void World::Node::execute_next() {
+    if (is_disk_stuck) return;
     DiskOp op = std::move(ops_.front());
     ops_.pop_front();
     if (!ops_.empty()) world_.later(*this, world_.rng.between({}, world_.disk_time), [this] { execute_next(); });
-    const bool fails =
-        is_disk_full && (op.kind == DiskOp::Kind::write || (op.kind == DiskOp::Kind::seal && op.size > 0));
+    const bool fails = is_disk_full && !op.data.empty();
     if (fails) op.data.resize(op.data.size() / 2);
-    DiskResult result = fails && op.kind == DiskOp::Kind::seal ? DiskResult{op.number} : disk.execute(op);
+    DiskResult result = disk.execute(op);
     if (fails) result.error = base::Error{base::ErrorCode::exhausted, "No space left on device"};
+    if (op.kind == DiskOp::Kind::read && !unreadable.empty() && op.path.find(unreadable) != std::string::npos)
+        result = {op.number, base::Error{base::ErrorCode::failed, "Input/output error"}};
     engine->on_disk(std::move(result));
 }
 
@@ -189,7 +210,6 @@ void World::tell_of(Node& observer, const Node& subject, base::Duration wait) {
         }
         observer.members_.insert(subject.index);
         observer.engine->holder().on_peer_changed(id);
-        if (subject.announced_.all().empty()) return observer.engine->remove_holder(id);
         observer.engine->set_holder(
             {id, subject.announced_, subject.incarnation, observer.is_remote || subject.is_remote});
     });
@@ -201,7 +221,8 @@ void World::start(Node& node) {
     node.engine = std::make_unique<Engine>(node.config, node, node.key, node.rng_);
     node.engine->set_searching(true);
     node.engine->start();
-    later(node, 1s, [&node] { node.engine->set_searching(false); });
+    node.announced_ = node.engine->holdings();
+    later(node, 1s, [&node] { node.engine->set_searching(!node.finds_mesh); });
     for (const auto& other : nodes_) {
         tell_of(*other, node, rng.between(latency, latency + 500ms));
         tell_of(node, *other, rng.between(latency, latency + 500ms));
@@ -212,6 +233,13 @@ void World::start(Node& node) {
 void World::start_unseen(Node& node, std::set<std::size_t> but_by) {
     node.seen_by_ = std::move(but_by);
     start(node);
+}
+
+void World::renew(Node& node) {
+    by_id_.erase(node.key.id());
+    node.key = random_key(rng);
+    node.disk = {};
+    by_id_[node.key.id()] = node.index;
 }
 
 void World::break_links(Node& node, std::size_t peer) {
@@ -226,6 +254,7 @@ void World::break_links(Node& node, std::size_t peer) {
 }
 
 void World::crash(Node& node) {
+    if (std::exchange(node.is_disk_stuck, false)) node.ops_.clear();
     if (!node.ops_.empty() && node.ops_.front().kind == DiskOp::Kind::write && rng.chance(0.8)) {
         DiskOp& op = node.ops_.front();
         if (rng.chance(0.7)) op.data.resize(rng.index(op.data.size() + 1));
@@ -244,6 +273,16 @@ void World::crash(Node& node) {
         break_links(*other, node.index);
         tell_of(*other, node, kDeathNoticed);
     }
+}
+
+base::Status World::leave(Node& node) {
+    node.engine->drain();
+    settle(node);
+    run_until([&] { return !node.engine->hand_over().is_waiting() && !node.engine->is_busy(); }, 2 * kHandOverMax);
+    node.engine->stop();
+    base::Status result = node.engine->hand_over().result();
+    crash(node);
+    return result;
 }
 
 void World::set_cut(std::size_t a, std::size_t b, bool cut) {

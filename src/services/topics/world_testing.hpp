@@ -25,11 +25,10 @@ public:
         [[nodiscard]] base::TimePoint now() const override { return world_.now_; }
         [[nodiscard]] std::uint64_t unix_ms() const override;
 
-        // The file has expired, and the disk is still to empty it.
-        [[nodiscard]] bool is_expiring(const std::string& path) const {
-            return std::ranges::any_of(ops_, [&](const DiskOp& op) {
-                return op.kind == DiskOp::Kind::seal && op.size == 0 && op.path == path;
-            });
+        // Up to where it has let the log expire, which its disk may not show yet.
+        [[nodiscard]] wire::Position floor_of(const wire::LogId& log) const {
+            const auto held = engine->store().logs().find(log);
+            return held == engine->store().logs().end() ? wire::Position() : held->second.floor;
         }
         // As if the peer had sent it on the n-th of this node's links.
         void inject(std::size_t n, base::ByteView data);
@@ -40,6 +39,11 @@ public:
         std::unique_ptr<Engine> engine;  // Null: it is down.
         MemoryDisk disk;
         bool is_disk_full = false;
+        bool is_disk_stuck = false;  // Until the next crash, which loses all that waits.
+        std::string unreadable;      // Files with this in their paths.
+        std::string ticket = "**";   // The pattern that it may publish. Others see it while it is their member.
+        bool may_keep = true;
+        bool finds_mesh = true;
         bool is_remote = false;     // As if in another mesh than all others.
         std::int64_t clock_ms = 0;  // Ahead of the world's.
         std::uint64_t incarnation = 0;
@@ -49,6 +53,7 @@ public:
         std::function<void(const Report&)> listener;
         // May change a batch that it sends. False drops it.
         std::function<bool(base::Bytes&)> tamper;
+        std::function<void(wire::LogFrame&)> lie;  // May change any frame that it sends.
 
     private:
         friend class World;
@@ -58,11 +63,15 @@ public:
         void close(LinkId link) override;
         void report(Report report) override;
         [[nodiscard]] bool is_member(const base::EndpointId& peer) const override;
+        [[nodiscard]] bool is_alone() const override { return members_.empty(); }
         [[nodiscard]] base::Status may(const base::EndpointId&, wire::TopicRight, std::string_view) override {
             return {};
         }
-        [[nodiscard]] bool was_granted(const base::EndpointId&, const wire::Batch&) override { return true; }
-        [[nodiscard]] base::ByteView own_ticket() const override { return {}; }
+        [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& node) const override;
+        [[nodiscard]] Cover cover(const base::EndpointId& holder, wire::TopicRight right,
+                                  std::string_view pattern) override;
+        [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView shown,
+                                  const base::EndpointId& publisher, std::string_view topic) override;
 
         struct End {  // Of a link.
             std::size_t peer = 0;
@@ -92,8 +101,12 @@ public:
     void start(Node& node);
     // As start(), for a large world: only these nodes hear of it, and it only of them.
     void start_unseen(Node& node, std::set<std::size_t> but_by);
+    // Gives a node that all know to be down a new key and an empty disk.
+    void renew(Node& node);
     // A write that is under way is lost, torn, or whole.
     void crash(Node& node);
+    // As a node does it, with the result of the hand-over.
+    base::Status leave(Node& node);
     void set_cut(std::size_t a, std::size_t b, bool is_cut);
     [[nodiscard]] bool is_cut(std::size_t a, std::size_t b) const { return cuts_.contains(std::minmax(a, b)); }
     // After a call into its engine.

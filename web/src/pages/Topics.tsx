@@ -26,7 +26,17 @@ interface Log {
   tenant: string;
   publisher: string;
   name: string;
-  holders: { name: string; role: string; first: number; end: number; bytes: number }[];
+  holders: {
+    name: string;
+    role: string;
+    first: number;
+    end: number;
+    bytes: number;
+    missing: number;
+    under_copied: number;
+    uncopied: number;
+    uncopied_age_s: number;
+  }[];
   readers: { name: string; role: string; holder: string; lag: number }[];
 }
 interface Survey {
@@ -54,6 +64,15 @@ function texts<Row>(key: string, name: string, of: (row: Row) => string, minor =
   return { key, name, minor, sort: of, cell: of };
 }
 
+function riskOf(row: Holder): string {
+  const parts = [
+    row.missing > 0 && `lacks ${count(row.missing)}`,
+    row.under_copied > row.uncopied && `${count(row.under_copied)} with too few copies`,
+    row.uncopied > 0 && `${count(row.uncopied)} on no keeper, the oldest for ${count(row.uncopied_age_s)} s`,
+  ];
+  return parts.filter(Boolean).join('; ') || '-';
+}
+
 const HOLDERS: Column<Holder>[] = [
   texts('tenant', 'Tenant', (row) => row.log.tenant),
   texts('publisher', 'Publisher', (row) => row.log.name),
@@ -61,6 +80,7 @@ const HOLDERS: Column<Holder>[] = [
   numbers('first', 'First', (row) => row.first, String),
   numbers('end', 'End', (row) => row.end, String),
   numbers('bytes', 'Size', (row) => row.bytes, bytes),
+  texts('risk', 'At risk', riskOf),
 ];
 const READERS: Column<Reader>[] = [
   texts('reader', 'Reader', (row) => row.name),

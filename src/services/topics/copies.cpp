@@ -1,0 +1,108 @@
+#include "services/topics/copies.hpp"
+
+#include <algorithm>
+#include <functional>
+
+namespace grapevine::services::topics {
+
+namespace {
+
+constexpr std::uint64_t kMarkGapMinMs = 1000;
+constexpr std::uint64_t kMarksPerAge = 64;  // So a year takes about a thousand marks.
+
+}  // namespace
+
+Copies::Copies(const Log& log, const StateFile& state) : log_(log), state_(state) {
+    if (log.end != wire::Position()) topics_[log.id.tenant + "/**"] = {{}, log.end};
+}
+
+void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::Span& span) {
+    if (!keepers_.contains(keeper) && keepers_.size() >= wire::kKnownKeepersMax)
+        keepers_.erase(std::ranges::min_element(keepers_, {}, [](const auto& entry) { return entry.second.span.to; }));
+    keepers_[keeper] = {patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}};
+}
+
+void Copies::on_appended(const wire::Batch& batch) {
+    const wire::Position first = batch.first;
+    for (const wire::BatchSection& section : batch.sections) {
+        auto known = topics_.find(section.topic);
+        if (known == topics_.end()) {
+            const std::string key =
+                topics_.size() < kCopiedTopicsMax ? std::string(section.topic) : log_.id.tenant + "/**";
+            known = topics_.try_emplace(key, wire::Span{first, {}}).first;
+        }
+        known->second.to = batch.end();
+    }
+    const wire::Position safe = std::max(log_.floor, reached_by(std::max(wanted(), 1U)));
+    if (safe.offset >= first.offset) marks_.clear();
+    while (marks_.size() > 1 && marks_[1].first <= safe)
+        marks_.pop_front();
+    const std::uint64_t now_ms = state_.now_ms();
+    if (marks_.empty() ||
+        now_ms - marks_.back().stored_ms >= std::max(kMarkGapMinMs, (now_ms - marks_.front().stored_ms) / kMarksPerAge))
+        marks_.push_back({first, now_ms});
+}
+
+std::uint32_t Copies::count(wire::Position event, std::string_view topic) const {
+    return static_cast<std::uint32_t>(std::ranges::count_if(keepers_, [&](const auto& entry) {
+        const Copy& copy = entry.second;
+        return copy.span.from <= event && event < copy.span.to && wire::covers(copy.patterns, topic);
+    }));
+}
+
+wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topic) const {
+    std::vector<wire::Position> ends;
+    for (const auto& [id, copy] : keepers_)
+        if (topic.empty() || wire::covers(copy.patterns, topic)) ends.push_back(copy.span.to);
+    std::ranges::sort(ends, std::greater());
+    return keepers <= ends.size() ? ends[keepers - 1] : wire::Position();
+}
+
+wire::Position Copies::reached_by(std::uint32_t keepers) const {
+    if (keepers == 0) return wire::kBeyondAll;
+    wire::Position reached = confirmed_by(keepers, {}), by_all = reached;
+    for (const auto& [id, keeper] : state_.keepers())
+        if (keeper.keeps.may_contain(log_.id.tenant)) by_all = std::min(by_all, end_of(id));
+    if (reached == by_all || confirmed_by(keepers, log_.id.tenant + "/**") == reached) return reached;
+    for (const auto& [topic, span] : topics_)
+        if (const wire::Position end = std::max(by_all, confirmed_by(keepers, topic)); end < span.to)
+            reached = std::min(reached, std::max(end, span.from));
+    return reached;
+}
+
+wire::Position Copies::end_of(const base::EndpointId& keeper) const {
+    const auto copy = keepers_.find(keeper);
+    return copy == keepers_.end() ? wire::Position() : copy->second.span.to;
+}
+
+wire::Position Copies::awaited_from() const {
+    wire::Position from = reached_by(wanted());
+    for (const auto& [id, keeper] : state_.keepers())
+        if (!keeper.is_remote && keeper.keeps.may_contain(log_.id.tenant)) from = std::min(from, end_of(id));
+    return from;
+}
+
+bool Copies::knows_keeper() const {
+    return std::ranges::any_of(state_.keepers(),
+                               [&](const auto& entry) { return entry.second.keeps.may_contain(log_.id.tenant); });
+}
+
+std::uint32_t Copies::wanted() const {
+    return std::max(wanted_, knows_keeper() ? 1U : 0U);
+}
+
+std::uint64_t Copies::age_ms(wire::Position from) const {
+    const Extent* extent = log_.extent_after(from);
+    if (extent == nullptr) return 0;
+    const auto mark = std::ranges::upper_bound(marks_, std::max(from, extent->from), {}, &Mark::first);
+    return state_.age_ms(mark == marks_.begin() ? log_.segments.at(extent->segment).stored_ms
+                                                : std::prev(mark)->stored_ms);
+}
+
+wire::Shortfall Copies::shortfall() const {
+    if (wanted() == 0) return {};
+    const wire::Position copied = reached_by(1);
+    return {0, log_.events_from(reached_by(wanted())), log_.events_from(copied), age_ms(copied) / 1000};
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,106 @@
+#include "services/topics/copy_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/units.hpp"
+
+namespace grapevine::services::topics {
+
+void CopyWatch::look_soon() {
+    if (!look_at_) look_at_ = port_.now() + kCopiesLookedAt;
+}
+
+void CopyWatch::on_copy_changed(const Log& log) {
+    const std::uint64_t events = log.missing();
+    if (events == 0) return (void)holes_.erase(log.id);
+    Hole& hole = holes_[log.id];
+    if (events > std::exchange(hole.events, events)) hole.since = port_.now();
+    look_soon();
+}
+
+// The log gets one line a minute for each subject.
+void CopyWatch::on_incident(const Incident& incident) {
+    const auto [entry, is_new] = incidents_.try_emplace(incident.subject);
+    if (!is_new && port_.now() - entry->second.second < kCopyPatience) return;
+    entry->second = {incident.text, port_.now()};
+    port_.report(Warning{incident.text});
+    look_at_ = port_.now();
+}
+
+wire::Shortfall CopyWatch::shortfall() const {
+    wire::Shortfall all;
+    publisher_.each_log([&](const Log& /*log*/, const Copies& copies) {
+        const wire::Shortfall one = copies.shortfall();
+        all = {0, all.under_copied + one.under_copied, all.uncopied + one.uncopied,
+               std::max(all.uncopied_age_s, one.uncopied_age_s)};
+    });
+    for (const auto& [id, hole] : holes_)
+        if (const Log* log = store_.find(id)) all.missing += log->missing();
+    return all;
+}
+
+bool CopyWatch::add_own_logs(Issues& issues) const {
+    bool waits = false;
+    publisher_.each_log([&](const Log& log, const Copies& copies) {
+        const wire::Shortfall lack = copies.shortfall();
+        waits = waits || lack.under_copied > 0;
+        const std::uint64_t age_ms = copies.age_ms(copies.reached_by(copies.wanted()));
+        if (std::cmp_less(age_ms, base::in_ms(kCopyPatience))) return;
+        std::string text = "tenant " + log.id.tenant + ": " + std::to_string(lack.under_copied) + " events are on ";
+        text += lack.uncopied == lack.under_copied ? "no keeper"
+                                                   : "fewer than " + std::to_string(copies.wanted()) + " keepers, " +
+                                                         std::to_string(lack.uncopied) + " of them on none";
+        issues["copies of " + log.id.tenant] = text + "; the oldest has waited for " + std::to_string(age_ms / 60'000) +
+                                               " min. See 'grapevine topics' for the keepers";
+    });
+    return waits;
+}
+
+bool CopyWatch::add_away_keepers(Issues& issues) {
+    const auto before = std::exchange(away_since_, {});
+    for (const base::EndpointId& keeper : away_()) {
+        const base::TimePoint since = away_since_[keeper] = before.contains(keeper) ? before.at(keeper) : port_.now();
+        if (port_.now() - since >= kCopyPatience)
+            issues["keeper " + keeper.hex()] = "keeper " + keeper.short_hex() +
+                                               " is away, so new events have one copy less. If it is gone for good, "
+                                               "remove it, or run 'grapevine purge --keeper " +
+                                               keeper.short_hex() + "'";
+    }
+    return !away_since_.empty();
+}
+
+bool CopyWatch::add_holes(Issues& issues) {
+    std::map<std::string, std::uint64_t> by_tenant;
+    std::erase_if(holes_, [&](auto& entry) {
+        const Log* log = store_.find(entry.first);
+        const std::uint64_t events = log != nullptr ? log->missing() : 0;
+        if (events > 0 && (!away_since_.empty() || port_.now() - entry.second.since < kIncidentShownFor))
+            by_tenant[entry.first.tenant] += events;
+        return events == 0;
+    });
+    for (const auto& [tenant, events] : by_tenant)
+        issues["holes in " + tenant] = "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
+                                       " events between others. It fetches them when a holder of them is there";
+    return !by_tenant.empty();
+}
+
+void CopyWatch::on_deadline() {
+    if (!look_at_ || *look_at_ > port_.now()) return;
+    look_at_.reset();
+    Issues issues;
+    std::erase_if(incidents_,
+                  [&](const auto& entry) { return port_.now() - entry.second.second >= kIncidentShownFor; });
+    for (const auto& [subject, incident] : incidents_)
+        issues[subject] = incident.first;
+    const bool waits = add_own_logs(issues), is_away = add_away_keepers(issues), has_holes = add_holes(issues);
+    if (waits || is_away || has_holes || !incidents_.empty()) look_soon();
+    for (const auto& [subject, text] : shown_)
+        if (!issues.contains(subject)) port_.report(LogTrouble{subject, "", LogTrouble::Kind::copies});
+    for (const auto& [subject, text] : issues)
+        if (!shown_.contains(subject) || shown_.at(subject) != text)
+            port_.report(LogTrouble{subject, text, LogTrouble::Kind::copies});
+    shown_ = std::move(issues);
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,69 @@
+#pragma once
+
+// Tells the node's health when events are less safe than they should be, or were lost.
+//
+// Rules
+//  1. A publisher says so when events have had fewer copies than it wants (copies.hpp) for kCopyPatience.
+//  2. A keeper says so when another keeper of its tenants has been away for as long, and when it lacks events between
+//     those that it has. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
+//  3. An incident, such as a damaged file, is shown for kIncidentShownFor.
+//
+// It looks every kCopiesLookedAt, and only while one of these may hold.
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "services/topics/publisher.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr base::Duration kCopyPatience = std::chrono::minutes(1);  // More than a keeper needs to restart.
+inline constexpr base::Duration kIncidentShownFor = std::chrono::minutes(10);
+inline constexpr base::Duration kCopiesLookedAt = std::chrono::seconds(5);
+
+class CopyWatch {
+public:
+    using AwayKeepers = std::function<std::vector<base::EndpointId>()>;  // Of the tenants that this node keeps.
+    // The references outlive this.
+    CopyWatch(Port& port, Store& store, const Publisher& publisher, AwayKeepers away)
+        : port_(port), store_(store), publisher_(publisher), away_(std::move(away)) {}
+
+    // Something has changed that may make one of the rules hold.
+    void look_soon();
+    // The copy may have got a hole.
+    void on_copy_changed(const Log& log);
+    void on_incident(const Incident& incident);
+
+    // Of all logs. The age is the highest.
+    [[nodiscard]] wire::Shortfall shortfall() const;
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return look_at_; }
+
+private:
+    using Issues = std::map<std::string, std::string>;  // By subject.
+    struct Hole {
+        std::uint64_t events = 0;
+        base::TimePoint since;
+    };
+
+    // Each returns whether to look again.
+    bool add_own_logs(Issues& issues) const;
+    bool add_away_keepers(Issues& issues);
+    bool add_holes(Issues& issues);
+
+    Port& port_;
+    Store& store_;
+    const Publisher& publisher_;
+    AwayKeepers away_;
+    std::map<wire::LogId, Hole> holes_;
+    std::map<base::EndpointId, base::TimePoint> away_since_;
+    std::map<std::string, std::pair<std::string, base::TimePoint>> incidents_;  // By subject: a few for each tenant.
+    Issues shown_;
+    std::optional<base::TimePoint> look_at_;
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,45 @@
+#pragma once
+
+// The ids of the newest events of one own log (wire::kEventIdHeader), so that a repeated event is taken only once. This
+// is JetStream's window of duplicates. The ids are in the events, so they are read from the log after a start.
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "base/time.hpp"
+#include "wire/event_runs.hpp"
+
+namespace grapevine::services::topics {
+
+// An id is remembered for so long by the running clock, unless so many newer ones push it out. JetStream's default is
+// two minutes, which a reboot can outlast.
+inline constexpr base::Duration kIdWindow = std::chrono::hours(1);
+inline constexpr std::size_t kIdsMax = 65536;
+
+class EventIds {
+public:
+    [[nodiscard]] std::optional<wire::Position> find(std::string_view id, std::uint64_t now_ms);
+    void add_newest(std::string_view id, wire::Position position, std::uint64_t stored_ms);
+    // False: there is no room for older ones.
+    bool add_oldest(std::string_view id, wire::Position position, std::uint64_t stored_ms);
+
+private:
+    using Key = std::array<std::uint8_t, 16>;  // Of the id's BLAKE2b.
+    struct Entry {
+        Key key;
+        wire::Position position;
+        std::uint64_t stored_ms = 0;
+    };
+    static Key key_of(std::string_view id);
+    void drop_oldest();
+
+    std::map<Key, wire::Position> positions_;
+    std::deque<Entry> entries_;  // The oldest first.
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,79 @@
+#include "services/topics/hand_over.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace grapevine::services::topics {
+
+void HandOver::on_joined() {
+    if (!std::exchange(has_joined_, true)) noticed_at_ = parts_.port.now() + kNoticedAfter;
+}
+
+void HandOver::on_member() {
+    has_met_member_ = true;
+    on_joined();
+}
+
+void HandOver::on_news() {
+    if (has_joined_) noticed_at_ = parts_.port.now() + kNoticedAfter;
+}
+
+void HandOver::begin() {
+    ends_at_ = parts_.port.now() + kHandOverMax;
+    parts_.holder.announce_leaving();
+}
+
+bool HandOver::waits_for(const Log& log, const Copies& copies) const {
+    if (log.unwritten_bytes > 0 && !log.error) return true;
+    const auto is_fetching = [&](const auto& entry) {
+        const auto& [id, keeper] = entry;
+        return keeper.keeps.may_contain(log.id.tenant) && log.events_from(copies.end_of(id)) > 0 &&
+               (parts_.port.is_member(id) || parts_.holder.has_link_from(id));
+    };
+    if (copies.shortfall().under_copied > 0 && std::ranges::any_of(parts_.state.keepers(), is_fetching)) return true;
+    if (log.events_from(copies.reached_by(1)) == 0) return false;
+    const bool is_news = parts_.port.now() < noticed_at_ && parts_.counters.published > 0;
+    return (is_news && (!has_joined_ || !parts_.port.is_alone())) || parts_.holder.is_waking() ||
+           parts_.holder.has_subscriber_behind(log.id);
+}
+
+bool HandOver::is_waiting() const {
+    if (!ends_at_ || parts_.port.now() >= *ends_at_) return false;
+    bool waits = false;
+    parts_.publisher.each_log([&](const Log& log, const Copies& copies) { waits = waits || waits_for(log, copies); });
+    return waits;
+}
+
+std::string HandOver::failure_of(const Log& log, const Copies& copies) const {
+    const std::uint64_t events = log.events_from(copies.reached_by(1));
+    if (events == 0 || !wire::within_tenant(parts_.config.keep, log.id.tenant).empty()) return "";
+    const std::string what = std::to_string(events) + " events of tenant " + log.id.tenant;
+    if (copies.knows_keeper()) return "no keeper has confirmed " + what;
+    if (!has_joined_ && parts_.counters.published > 0) return "it has not found its mesh, to hand over " + what;
+    if (parts_.holder.has_subscriber_behind(log.id)) return "a subscriber has not fetched all " + what;
+    const bool is_unread = !parts_.config.has_disk && has_met_member_ && !parts_.publisher.was_read(log.id);
+    return is_unread ? "no keeper or subscriber has fetched " + what : "";
+}
+
+void HandOver::end() {
+    ends_at_.reset();
+    std::string text;
+    parts_.publisher.each_log([&](const Log& log, const Copies& copies) {
+        if (const std::string failure = failure_of(log, copies); !failure.empty()) text += failure + "; ";
+    });
+    if (!text.empty())
+        text += parts_.config.has_disk ? "they stay on its disk until it runs again"
+                                       : "without a data directory, they go with it";
+    if (const std::uint64_t dropped = parts_.counters.dropped_uncopied; dropped > 0)
+        text += (text.empty() ? "" : "; ") + std::to_string(dropped) + " events were dropped before a keeper had them";
+    if (text.empty()) return;
+    result_ = base::fail("the node has left: " + text);
+    parts_.port.report(Warning{result_.error().message});
+}
+
+std::optional<base::TimePoint> HandOver::next_deadline() const {
+    if (!ends_at_ || *ends_at_ <= parts_.port.now()) return std::nullopt;
+    return noticed_at_ > parts_.port.now() ? std::min(noticed_at_, *ends_at_) : *ends_at_;
+}
+
+}  // namespace grapevine::services::topics

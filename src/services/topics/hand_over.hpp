@@ -1,0 +1,66 @@
+#pragma once
+
+// Decides how long a node that leaves waits for others to fetch its own events, and what it tells its caller.
+//
+// Rules
+//  1. It waits for its disk, and for each keeper that is there, until the events have the copies that they want.
+//  2. While no keeper has them, it also waits for the subscribers that read here. Others may not have heard of its logs
+//     yet, so it waits until it has found its mesh, and until kNoticedAfter has passed since then, since the
+//     first event of each tenant, and since it has begun to wake a reader.
+//  3. It waits for at most kHandOverMax, and not at all for a keeper that is away.
+//  4. It has failed if a keeper is known and none has the events, if the mesh was never found, or if a subscriber
+//     is still behind. Without a disk it has also failed if nobody has read the log, unless the node never had company.
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "services/topics/holder.hpp"
+#include "services/topics/sources.hpp"
+
+namespace grapevine::services::topics {
+
+// With the goodbye it is less than the 10 s that Docker and our systemd unit allow.
+inline constexpr base::Duration kHandOverMax = std::chrono::seconds(7);
+inline constexpr base::Duration kNoticedAfter =
+    std::chrono::seconds(2);  // Gossip takes up to one, and a link the rest.
+
+class HandOver {
+public:
+    struct Parts {  // All outlive this.
+        const Config& config;
+        Port& port;
+        const StateFile& state;
+        const Publisher& publisher;
+        Holder& holder;
+        const Counters& counters;
+    };
+    explicit HandOver(const Parts& parts) : parts_(parts) {}
+
+    void on_start() { noticed_at_ = parts_.port.now() + kAnswerPatience; }
+    // It knows its mesh, or expects none.
+    void on_joined();
+    void on_member();
+    // Others have to hear of a new log, or to wake up.
+    void on_news();
+
+    void begin();
+    [[nodiscard]] bool is_waiting() const;
+    void end();
+    // Since end(). The error says which events were not handed over, and whether they are lost.
+    [[nodiscard]] const base::Status& result() const { return result_; }
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+private:
+    [[nodiscard]] bool waits_for(const Log& log, const Copies& copies) const;
+    // Empty: it has not failed.
+    [[nodiscard]] std::string failure_of(const Log& log, const Copies& copies) const;
+
+    Parts parts_;
+    bool has_joined_ = false, has_met_member_ = false;
+    base::TimePoint noticed_at_{};
+    std::optional<base::TimePoint> ends_at_;
+    base::Status result_;
+};
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,134 @@
+#include "services/topics/log.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+
+namespace grapevine::services::topics {
+
+namespace {
+
+constexpr base::Duration kRatePeriod = std::chrono::seconds(10);
+
+Extent cut_before(Extent extent, wire::Position from) {
+    if (from <= extent.from) return extent;
+    extent.from = from;
+    extent.previous_epoch = from.epoch;
+    return extent;
+}
+
+}  // namespace
+
+std::string text_of(const wire::LogId& log) {
+    return log.tenant + " of " + log.publisher.short_hex();
+}
+
+void TopicCount::add(const wire::BatchSection& section, base::TimePoint now) {
+    const std::int64_t present = now.time_since_epoch() / kRatePeriod;
+    if (period != present) before_period = period + 1 == present ? in_period : 0;
+    in_period = (period == present ? in_period : 0) + section.count;
+    period = present;
+    events += section.count;
+    bytes += section.events.size();
+}
+
+// Over a sliding window, which takes the events of the period before as evenly spread.
+std::uint64_t TopicCount::per_minute(base::TimePoint now) const {
+    const std::int64_t periods = now.time_since_epoch() / kRatePeriod - period;
+    const double left = 1 - std::chrono::duration<double>(now.time_since_epoch() % kRatePeriod) / kRatePeriod;
+    const auto in = static_cast<double>(in_period), before = static_cast<double>(before_period);
+    const double recent = periods == 0 ? in + left * before : periods == 1 ? left * in : 0;
+    return static_cast<std::uint64_t>(recent * static_cast<double>(std::chrono::minutes(1) / kRatePeriod));
+}
+
+void Log::put(const Extent& extent) {
+    if (extent.to <= std::max(floor, extent.from)) return;
+    std::vector<Extent> pieces{cut_before(extent, floor)};
+    const auto first = std::ranges::upper_bound(extents, pieces.front().from, {}, &Extent::to);
+    const auto last = std::ranges::lower_bound(extents, extent.to, {}, &Extent::from);
+    if (first != last) {
+        has_overlap = true;
+        if (std::prev(last)->to > extent.to) pieces.push_back(cut_before(*std::prev(last), extent.to));
+        if (first->from < extent.from) pieces.insert(pieces.begin(), *first)->to = extent.from;
+    }
+    const auto next = extents.erase(first, last);
+    Extent* before = next == extents.begin() ? nullptr : &*std::prev(next);
+    if (before != nullptr && before->to == pieces.front().from && before->segment == pieces.front().segment &&
+        before->is_complete == pieces.front().is_complete) {
+        before->to = pieces.front().to;
+        pieces.erase(pieces.begin());
+    }
+    extents.insert(next, pieces.begin(), pieces.end());
+}
+
+void Log::rebuild_extents() {
+    extents.clear();
+    for (const auto& [serial, one] : segments)
+        for (const wire::Run& run : one.remains ? std::span(one.remains->intact.runs()) : std::span<const wire::Run>())
+            put({run, serial, false});
+    for (const auto& [serial, one] : segments) {
+        if (!one.remains) put({one.run(), serial});
+        for (const wire::Run& run :
+             one.remains ? std::span(one.remains->complete.runs()) : std::span<const wire::Run>())
+            put({run, serial});
+    }
+    has_overlap = false;
+}
+
+const Extent* Log::extent_after(wire::Position position) const {
+    const auto extent = std::ranges::upper_bound(extents, position, {}, &Extent::to);
+    return extent == extents.end() ? nullptr : &*extent;
+}
+
+Segment* Log::segment(std::uint64_t serial) {
+    const auto found = segments.find(serial);
+    return found == segments.end() ? nullptr : &found->second;
+}
+
+std::vector<wire::Span> Log::spans() const {
+    wire::RunSet all;
+    for (const Extent& extent : extents)
+        all.add(extent);
+    return all.spans(wire::kListedSpansMax);
+}
+
+wire::RunSet Log::done() const {
+    wire::RunSet all({{}, floor});
+    for (const Extent& extent : extents)
+        if (extent.is_complete) all.add(extent);
+    return all;
+}
+
+std::uint64_t Log::missing() const {
+    std::optional<std::uint64_t> reached;
+    for (const auto& [serial, one] : segments)
+        reached = std::min(one.first.offset, reached.value_or(one.first.offset));
+    if (floor != wire::Position()) reached = floor.offset;
+    const wire::RunSet all = done();
+    std::uint64_t events = 0;
+    const auto add_until = [&](wire::Position until) {
+        if (reached && !all.reaches(until)) events += until.offset - std::min(until.offset, *reached);
+    };
+    for (const wire::Run& run : all.runs()) {
+        add_until(run.previous_end());
+        reached = run.to.offset;
+    }
+    add_until(end);
+    return events;
+}
+
+std::uint64_t Log::events_from(wire::Position position) const {
+    std::uint64_t events = 0;
+    for (auto it = std::ranges::upper_bound(extents, position, {}, &Extent::to); it != extents.end(); ++it)
+        events += it->to.offset - std::max(it->from, position).offset;
+    return events;
+}
+
+wire::Position Log::first_unwritten() const {
+    wire::Position first = wire::kBeyondAll;
+    for (auto one = tail.empty() ? segments.end() : segments.find(tail.front().segment); one != segments.end(); ++one)
+        first = std::min(first, one->second.written_end());
+    return first;
+}
+
+}  // namespace grapevine::services::topics

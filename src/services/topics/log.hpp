@@ -1,0 +1,109 @@
+#pragma once
+
+// One log as a node holds it: its segments (wire/event_files.hpp), and which of them has which events.
+//
+// Segments overlap where a keeper has fetched again what one of them lacks. The *extents* do not: they say for each
+// event from which segment it is served.
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.hpp"
+#include "wire/event_files.hpp"
+#include "wire/event_frames.hpp"
+
+namespace grapevine::services::topics {
+
+// What a check has found in a segment that does not have all that its name says.
+struct Remains {
+    wire::RunSet intact{};
+    wire::RunSet complete{};  // Of these: with all topics that this node keeps, and with their ticket.
+    friend bool operator==(const Remains&, const Remains&) = default;
+};
+
+struct Segment : wire::SegmentName {
+    bool is_growing = false;
+    bool is_unreadable = false;
+    bool is_damaged = false;  // It is set aside in place of being deleted.
+    std::uint64_t bytes = 0;
+    std::uint64_t written = 0;  // Of these.
+    std::uint64_t written_offset = 0;
+    std::uint64_t last_batch_at = 0;  // In the file; 0 if that is not known.
+    std::uint64_t begun_ms = 0;
+    std::uint64_t begun_bytes = 0;  // That the tenant had taken by then.
+    base::Bytes ticket{};           // Until it is sealed.
+    std::optional<Remains> remains{};
+
+    [[nodiscard]] wire::Position written_end() const { return {first.epoch, written_offset}; }
+};
+
+struct Extent : wire::Run {
+    std::uint64_t segment = 0;
+    bool is_complete = true;
+};
+
+struct UnwrittenBatch {
+    std::uint64_t segment = 0;
+    wire::Run run;
+    std::uint64_t file_end = 0;
+    std::uint64_t stored_ms = 0;
+    base::Bytes bytes;
+};
+
+struct TopicCount {
+    std::uint64_t events = 0, bytes = 0;
+    std::int64_t period = 0;  // Of ten seconds; with the events in it, and in the one before.
+    std::uint64_t in_period = 0, before_period = 0;
+
+    void add(const wire::BatchSection& section, base::TimePoint now);
+    [[nodiscard]] std::uint64_t per_minute(base::TimePoint now) const;
+};
+
+struct Log {
+    wire::LogId id;
+    std::map<std::uint64_t, Segment> segments{};  // By serial.
+    std::optional<wire::SegmentName> tombstone{};
+    std::vector<Extent> extents{};  // Ascending, and above the floor.
+    std::deque<UnwrittenBatch> tail{};
+    wire::Position end{};    // The highest that it has had.
+    wire::Position floor{};  // All before it has expired.
+    wire::Position purge_until{};
+    std::uint64_t last_serial = 0;
+    std::uint64_t revision = 0;  // As in wire::LogListed.
+    std::uint64_t bytes = 0, unwritten_bytes = 0;
+    std::optional<std::uint64_t> oldest_ms{};  // Its entry in the tenant's order of expiry.
+    std::uint64_t highest_epoch = 0;           // Also of a file that had no whole record.
+    std::size_t writing = 0;                   // Batches of the tail.
+    std::size_t suspects = 0;                  // Segments that wait for a check, because something is wrong.
+    bool has_overlap = false;                  // A segment may have become needless.
+    std::optional<base::Error> error{};
+    wire::CopyState copy = wire::CopyState::idle;
+    std::map<std::string, TopicCount, std::less<>> topics{};
+
+    // Takes the place of what the extents have there.
+    void put(const Extent& extent);
+    void rebuild_extents();
+    // The first that ends after this position. Null: there is none.
+    [[nodiscard]] const Extent* extent_after(wire::Position position) const;
+    [[nodiscard]] Segment* segment(std::uint64_t serial);
+
+    // What it can serve, in at most wire::kListedSpansMax.
+    [[nodiscard]] std::vector<wire::Span> spans() const;
+    // What need not be fetched: that which is complete, or has expired.
+    [[nodiscard]] wire::RunSet done() const;
+    // How many events it lacks between or after those that it has had.
+    [[nodiscard]] std::uint64_t missing() const;
+    // How many events it has from this position on.
+    [[nodiscard]] std::uint64_t events_from(wire::Position position) const;
+    // The first event that is not on disk yet; wire::kBeyondAll if all are.
+    [[nodiscard]] wire::Position first_unwritten() const;
+};
+
+// For people: "acme of 239dc9a1b2".
+std::string text_of(const wire::LogId& log);
+
+}  // namespace grapevine::services::topics

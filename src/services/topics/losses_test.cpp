@@ -1,0 +1,105 @@
+// Ways to lose, hide or repeat an acknowledged event that take two troubles at once.
+
+#include "services/topics/engine_testing.hpp"
+
+namespace grapevine::services::topics {
+namespace {
+
+class Losses : public EngineTest {
+protected:
+    void publish_with_id(World::Node& node, const std::string& id, std::uint32_t copies = 0) {
+        ASSERT_TRUE(
+            node.engine->publish("acme/a", {{"event-id", id}}, base::as_bytes(id), AckRequest{tokens_++, copies}));
+        world_.settle(node);
+    }
+    void stop(World::Node& node) {
+        (void)world_.leave(node);
+        world_.run_for(4s);
+    }
+};
+
+TEST_F(Losses, WhatOnlyANarrowKeeperHasReachesWideReadersAndKeepers) {
+    World::Node &wide = start_keeper(), &narrow = start_keeper("acme/a"), &publisher = start();
+    publish(publisher, {"first"}, "acme/b");
+    retire(wide);
+    publish(publisher, {"second"});
+    retire(publisher);
+    world_.start(wide);
+    world_.run_for(5s);
+    EXPECT_EQ(read_all(), (Lines{"first", "second", "caught up"}));
+    retire(narrow);
+    EXPECT_EQ(read_all(), (Lines{"first", "second", "incomplete"}));
+}
+
+TEST_F(Losses, AReaderWaitsWhereANarrowKeeperLacksSomething) {
+    start_keeper("acme/a");
+    World::Node &publisher = start(), &reader = start();
+    publish(publisher, {"one"});
+    publish(publisher, {"two"}, "acme/b");
+    publish(publisher, {"three"});
+    retire(publisher);
+    const SubscriptionId id = subscribe(reader);
+    EXPECT_EQ(read(reader, id), (Lines{"one", "incomplete"}));
+    world_.start(publisher);
+    EXPECT_EQ(read(reader, id, 5s), (Lines{"two", "three", "caught up"}));
+}
+
+TEST_F(Losses, NoKeeperHasAnIdThatACrashTakesFromItsPublisher) {
+    start_keeper();
+    World::Node& publisher = start();
+    publish(publisher, {"first"});
+    world_.run_for(2s);
+    publisher.is_disk_stuck = true;
+    publish_with_id(publisher, "order");
+    world_.run_for(1s);
+    restart(publisher);
+    publish_with_id(publisher, "order");
+    world_.run_for(2s);
+    EXPECT_EQ(read_all(), (Lines{"first", "order", "caught up"}));
+}
+
+TEST_F(Losses, ARetryIsStoredIfTheOriginalWasDroppedUncopied) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    retire(keeper);
+    publish_with_id(publisher, "order", 1);
+    world_.run_for(1s);
+    ASSERT_TRUE(publisher.engine->purge({"acme"}));
+    world_.start(keeper);
+    publish_with_id(publisher, "order", 1);
+    world_.run_for(3s);
+    EXPECT_EQ(acks_[1], "stored");
+    EXPECT_EQ(read_all(), (Lines{"order", "caught up"}));
+}
+
+TEST_F(Losses, AFileThatIsDeletedFromEitherEndOfAStoppedLogIsMissed) {
+    for (const std::string lost : {"oldest", "newest"}) {
+        World::Node& node = start();
+        publish(node, {"oldest"});
+        restart(node);
+        publish(node, {"newest"});
+        stop(node);
+        node.disk.files.erase(path_with(node, lost));
+        world_.start(node);
+        world_.run_for(2s);
+        EXPECT_NE(troubles_of(node).find("have gone"), std::string::npos) << lost;
+        if (lost == "newest") EXPECT_EQ(read_all(), (Lines{"oldest", "missing 1..2", "caught up"}));
+        stop(node);
+    }
+}
+
+TEST_F(Losses, NothingAgesBeforeTheMeshIsFound) {
+    World::Node& sensor = world_.add({.has_disk = true, .retention_age = 1h});
+    sensor.finds_mesh = false;
+    world_.start(sensor);
+    world_.run_for(1s);
+    publish(sensor, {"early"});
+    world_.run_for(2h);
+    EXPECT_EQ(sensor.engine->counters().segments_expired, 0U);
+    sensor.engine->set_searching(false);
+    world_.settle(sensor);
+    world_.run_for(1s);
+    EXPECT_EQ(sensor.engine->counters().segments_expired, 1U);
+}
+
+}  // namespace
+}  // namespace grapevine::services::topics

@@ -1,0 +1,92 @@
+#include "services/topics/state_file.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/units.hpp"
+
+namespace grapevine::services::topics {
+
+namespace {
+
+constexpr std::uint64_t kFirstTimeSpread = std::uint64_t{1} << 46U;  // Two thousand years.
+constexpr base::Duration kSaveRetry = std::chrono::minutes(1);
+
+}  // namespace
+
+StateFile::StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Spans()> spans)
+    : port_(port), submit_(std::move(submit)), spans_(std::move(spans)) {
+    state_.first_ms = state_.running_ms = kFirstTimeSpread + rng.below(kFirstTimeSpread);
+}
+
+StateFile::Spans StateFile::load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms) {
+    auto saved = wire::decode_event_state(content.value_or(base::ByteView()));
+    if (content && !saved) port_.report(Warning{saved.error().message + "; keepers that are away are forgotten"});
+    const bool has_news = !state_.keepers.empty();
+    if (saved) {
+        state_.keepers.insert(saved->keepers.begin(), saved->keepers.end());
+        while (state_.keepers.size() > wire::kKnownKeepersMax)
+            state_.keepers.erase(state_.keepers.begin());
+        state_.first_ms = saved->first_ms;
+        state_.running_ms = saved->running_ms;
+        const std::uint64_t latest = saved->running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
+        for (const std::uint64_t time : stored_ms)
+            if (time <= latest) state_.running_ms = std::max(state_.running_ms, time);
+    }
+    loaded_at_ = port_.now();
+    is_loaded_ = true;
+    has_file_ = saved.has_value();
+    if (has_news || (saved && saved->running_ms != state_.running_ms)) save_soon();
+    return saved ? std::move(saved->logs) : Spans();
+}
+
+std::uint64_t StateFile::now_ms() const {
+    return state_.running_ms + static_cast<std::uint64_t>(base::in_ms(port_.now() - loaded_at_));
+}
+
+std::uint64_t StateFile::own_time(std::uint64_t stored_ms) const {
+    return stored_ms < state_.first_ms ? now_ms() : std::min(stored_ms, now_ms());
+}
+
+bool StateFile::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
+    const auto known = state_.keepers.find(id);
+    const bool is_known = known != state_.keepers.end();
+    if (is_known ? known->second == keeper : keeper.keeps.empty() || state_.keepers.size() >= wire::kKnownKeepersMax)
+        return false;
+    state_.keepers[id] = keeper;
+    if (keeper.keeps.empty()) state_.keepers.erase(id);
+    save();
+    return true;
+}
+
+void StateFile::keep_time() {
+    if (!has_file_ && !write_ && !save_at_) save();
+    if (!save_at_) save_at_ = port_.now() + kClockSavedEvery;
+}
+
+void StateFile::save() {
+    save_at_.reset();
+    is_outdated_ = write_.has_value();
+    if (!is_loaded_ || write_) return;
+    wire::EventState present = state_;
+    present.running_ms = now_ms();
+    present.logs = spans_();
+    write_ = submit_({.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = wire::encode(present)});
+}
+
+bool StateFile::on_disk(const DiskResult& result) {
+    if (write_ != result.number) return false;
+    write_.reset();
+    if (std::exchange(has_failed_, result.error.has_value()) != result.error.has_value())
+        port_.report(LogTrouble{std::string(kStateFile), result.error ? result.error->message : ""});
+    if (result.error) {
+        save_at_ = port_.now() + kSaveRetry;
+        return true;
+    }
+    has_file_ = true;
+    submit_({.kind = DiskOp::Kind::rename, .path = std::string(kNewStateFile), .to = std::string(kStateFile)});
+    if (is_outdated_) save();
+    return true;
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,71 @@
+#pragma once
+
+// What the event streams of a node remember beside their logs: its running clock, the keepers that it knows, and how
+// much it had.
+//
+// Rules
+//  1. The *running clock* advances only while the node runs, so no wall clock can make an event seem older than it is.
+//     It is saved each kClockSavedEvery while the node holds events, and when it stops. A crash sets it back a little.
+//  2. It begins at a random time. So the times in files of another node are recognised, and count as the present.
+//  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or keeps nothing any more.
+//     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
+//  4. The names of the files are the only index, so one that is deleted from either end of a log would leave no trace.
+//     Each save therefore notes where the logs begin and end, with about 60 bytes for each.
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+
+#include "base/rng.hpp"
+#include "services/topics/port.hpp"
+#include "wire/event_files.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr std::string_view kStateFile = "state";
+inline constexpr std::string_view kNewStateFile = "state.new";
+inline constexpr base::Duration kClockSavedEvery = std::chrono::hours(1);
+
+class StateFile {
+public:
+    using Spans = std::map<wire::LogId, wire::Span>;
+    // `port` outlives this. `spans` tells what is on disk now.
+    StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Spans()> spans);
+
+    // With the content of the file, if there is one, and the times of all segments. Nothing is saved before. Returns
+    // what was on disk at the last save.
+    [[nodiscard]] Spans load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms);
+
+    [[nodiscard]] std::uint64_t now_ms() const;
+    // The time itself, if it is of this clock. Otherwise the present.
+    [[nodiscard]] std::uint64_t own_time(std::uint64_t stored_ms) const;
+    [[nodiscard]] std::uint64_t age_ms(std::uint64_t stored_ms) const { return now_ms() - own_time(stored_ms); }
+
+    [[nodiscard]] const std::map<base::EndpointId, wire::KnownKeeper>& keepers() const { return state_.keepers; }
+    // Without tenants it is forgotten. False: nothing has changed.
+    bool set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
+
+    // The node holds events, so the clock is to be saved in time.
+    void keep_time();
+    void save();
+    void save_soon() { save_at_ = port_.now(); }
+    // False: the operation was not one of these.
+    bool on_disk(const DiskResult& result);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return save_at_; }
+
+private:
+    Port& port_;
+    SubmitOp submit_;
+    std::function<Spans()> spans_;
+    wire::EventState state_;
+    base::TimePoint loaded_at_;
+    bool is_loaded_ = false, has_file_ = false, has_failed_ = false;
+    std::optional<std::uint64_t> write_;  // Under way.
+    bool is_outdated_ = false;            // By a change since that write began.
+    std::optional<base::TimePoint> save_at_;
+};
+
+}  // namespace grapevine::services::topics

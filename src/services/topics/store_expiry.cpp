@@ -1,0 +1,163 @@
+// Lets events expire by age, for room, or on request (store.hpp, rules 4 and 5).
+
+#include <algorithm>
+#include <utility>
+
+#include "base/units.hpp"
+#include "services/topics/store.hpp"
+
+namespace grapevine::services::topics {
+
+std::uint64_t Store::retention_ms() const {
+    return static_cast<std::uint64_t>(base::in_ms(config_.retention_age));
+}
+
+bool Store::has_only_tombstone(const Log& log) const {
+    return log.tombstone && log.segments.empty() && log.id.publisher != self_;
+}
+
+// After its segments have changed. A file that cannot be read must not make others expire for room.
+void Store::account(Log& log) {
+    std::uint64_t bytes = 0;
+    for (const auto& [serial, segment] : log.segments)
+        bytes += segment.is_unreadable ? 0 : segment.bytes;
+    tenants_.at(log.id.tenant).bytes += bytes - std::exchange(log.bytes, bytes);
+    index(log);
+}
+
+void Store::index(Log& log) {
+    std::optional<std::uint64_t> oldest_ms;
+    if (!log.extents.empty()) oldest_ms = state_.own_time(log.segments.at(log.extents.front().segment).stored_ms);
+    if (oldest_ms == log.oldest_ms) return;
+    auto& by_age = tenants_.at(log.id.tenant).by_age;
+    if (log.oldest_ms) by_age.erase({*log.oldest_ms, log.id.publisher});
+    log.oldest_ms = oldest_ms;
+    if (!oldest_ms) return;
+    by_age.insert({*oldest_ms, log.id.publisher});
+    const std::uint64_t left_ms = retention_ms() - std::min(retention_ms(), state_.age_ms(*oldest_ms));
+    expire_at_ = base::earliest(expire_at_, port_.now() + std::chrono::milliseconds(left_ms));
+}
+
+// A segment that others replace goes only when these are on disk.
+void Store::retire_unused(Log& log) {
+    std::set<std::uint64_t> used;
+    for (const Extent& extent : log.extents)
+        used.insert(extent.segment);
+    const bool had_only_tombstone = has_only_tombstone(log);
+    std::erase_if(log.segments, [&](const auto& entry) {
+        const Segment& segment = entry.second;
+        const bool has_expired = segment.end() <= log.floor;
+        if (used.contains(segment.serial) || segment.written < segment.bytes) return false;
+        if (!has_expired && (segment.is_unreadable || !log.tail.empty())) return false;
+        const std::string path = wire::segment_path(log.id, segment);
+        if (segment.is_damaged || segment.is_unreadable)
+            submit(Purpose::other, {.kind = DiskOp::Kind::rename, .to = std::string(kSetAsideFolder) + '/' + path}, log,
+                   segment);
+        else
+            submit(Purpose::other, {DiskOp::Kind::remove}, log, segment);
+        if (unreadable_.erase({log.id, segment.serial}) > 0)
+            port_.report(LogTrouble{trouble_subject(log, segment), ""});
+        counters_.segments_expired += has_expired ? 1U : 0U;
+        return true;
+    });
+    expired_logs_ += has_only_tombstone(log) && !had_only_tombstone ? 1U : 0U;
+    log.has_overlap = !log.tail.empty() && used.size() < log.segments.size();
+    account(log);
+}
+
+bool Store::can_expire(const Log& log) {
+    return !log.extents.empty() && log.extents.front().to <= log.first_unwritten();
+}
+
+// The tombstone comes first, so that a crash does not make the log forget its end.
+void Store::expire_to(Log& log, wire::Position floor) {
+    const wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
+    if (log.tombstone)
+        submit(Purpose::tombstone, {.kind = DiskOp::Kind::rename, .to = wire::segment_path(log.id, tombstone)}, log,
+               *log.tombstone);
+    else
+        submit(Purpose::other, {DiskOp::Kind::write}, log, tombstone);
+    expired_logs_ += !log.tombstone && log.segments.empty() && log.id.publisher != self_ ? 1U : 0U;
+    log.tombstone = tombstone;
+    log.floor = floor;
+    log.extents.erase(log.extents.begin(), std::ranges::upper_bound(log.extents, floor, {}, &Extent::to));
+    if (!log.extents.empty() && log.extents.front().from < floor) log.rebuild_extents();
+    retire_unused(log);
+    listener_.on_changed(log, Change::expired);
+}
+
+void Store::purge(Log& log) {
+    topics_counted_ -= std::exchange(log.topics, {}).size();
+    Segment* last = log.segment(log.last_serial);
+    if (last != nullptr && last->end() <= log.purge_until) last->is_growing = false;
+    if (log.floor < log.purge_until && log.purge_until <= log.first_unwritten()) expire_to(log, log.purge_until);
+}
+
+void Store::make_room(const std::string& name) {
+    Tenant& tenant = tenants_.at(name);
+    while (!config_.quotas.contains(name) && tenant.bytes > config_.retention_bytes && !tenant.by_age.empty()) {
+        Log& log = logs_.at({tenant.by_age.begin()->second, name});
+        if (!can_expire(log)) return;
+        const Extent oldest = log.extents.front();
+        const wire::Position awaited = std::max(oldest.from, listener_.awaited_from(log));
+        if (awaited < oldest.to) {
+            const std::uint64_t events = oldest.to.offset - awaited.offset;
+            counters_.dropped_uncopied += events;
+            listener_.on_incident(
+                {"dropped " + name,
+                 "log " + text_of(log.id) + ": " + std::to_string(events) +
+                     " events were dropped for room before a keeper had them; raise --retention-size"});
+        }
+        expire_to(log, oldest.to);
+    }
+}
+
+void Store::review_expiry() {
+    if (std::exchange(holds_back_, false)) expire_at_ = port_.now();
+}
+
+void Store::expire_old() {
+    std::optional<base::TimePoint> next;
+    for (auto& [name, tenant] : tenants_) {
+        for (auto entry = tenant.by_age.begin(); entry != tenant.by_age.end();) {
+            const auto key = *entry;
+            if (const std::uint64_t age_ms = state_.age_ms(key.first); age_ms < retention_ms()) {
+                next = base::earliest(next, port_.now() + std::chrono::milliseconds(retention_ms() - age_ms));
+                break;
+            }
+            Log& log = logs_.at({key.second, name});
+            const bool is_awaited = listener_.awaited_from(log) < log.extents.front().to ||
+                                    (log.id.publisher == self_ && !listener_.knows_mesh());
+            const bool expires = !is_awaited && can_expire(log);
+            holds_back_ = holds_back_ || is_awaited;
+            if (!is_awaited && !expires) next = base::earliest(next, port_.now() + kDiskRetry);
+            if (expires) expire_to(log, log.extents.front().to);
+            // The log's next segment may be older.
+            entry = expires ? tenant.by_age.begin() : tenant.by_age.upper_bound(key);
+        }
+    }
+    expire_at_ = next;
+}
+
+void Store::lower_floor(Log& log) {
+    if (!log.tombstone) return;
+    expired_logs_ -= has_only_tombstone(log) ? 1U : 0U;
+    submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
+    log.floor = log.purge_until = {};
+    state_.save_soon();  // Or what has expired would seem lost after a crash.
+}
+
+void Store::forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go) {
+    std::vector<std::pair<std::uint64_t, wire::LogId>> candidates;
+    for (const auto& [id, log] : logs_)
+        if (has_only_tombstone(log) && log.copy == wire::CopyState::idle && may_go(id))
+            candidates.emplace_back(state_.own_time(log.tombstone->stored_ms), id);
+    std::ranges::sort(candidates);
+    candidates.resize(candidates.size() - std::min(candidates.size(), keep));
+    for (const auto& [time, id] : candidates) {
+        lower_floor(logs_.at(id));
+        forget_if_empty(id);
+    }
+}
+
+}  // namespace grapevine::services::topics

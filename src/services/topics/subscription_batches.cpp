@@ -1,0 +1,212 @@
+// Judges the batches that a source sends, and passes them on (subscription.hpp, rules 1, 4 and 5).
+
+#include <algorithm>
+#include <utility>
+
+#include "services/topics/store.hpp"
+#include "services/topics/subscription.hpp"
+
+namespace grapevine::services::topics {
+
+namespace {
+
+constexpr std::size_t kTicketsOfLogMax = 4;
+
+}  // namespace
+
+void Subscription::on_ticket(const wire::LogId& log, base::Bytes& ticket) {
+    std::vector<base::Bytes>& tickets = tracks_.at(log).tickets;
+    if (ticket.size() > wire::kAdmissionTicketMax) return;
+    std::erase(tickets, ticket);
+    tickets.insert(tickets.begin(), std::move(ticket));
+    tickets.resize(std::min(tickets.size(), kTicketsOfLogMax));
+}
+
+// A publisher has only its present ticket. That counts for a keeper's batches, too: the mesh may have been closed since
+// they were taken, or have changed its authority.
+std::optional<base::ByteView> Subscription::ticket_for(const Source& source, const wire::Batch& batch) {
+    const base::EndpointId& publisher = batch.log.publisher;
+    const auto grants_all = [&](base::ByteView ticket) {
+        const auto grants = [&](std::string_view topic) {
+            return port_.proves(source.info.id, ticket, publisher, topic);
+        };
+        return batch.sections.empty() ? grants({})
+                                      : std::ranges::all_of(batch.sections, grants, &wire::BatchSection::topic);
+    };
+    if (source.info.id != publisher)
+        for (const base::Bytes& ticket : tracks_.at(batch.log).tickets)
+            if (grants_all(ticket)) return ticket;
+    const base::ByteView present = port_.ticket_of(publisher);
+    return grants_all(present) ? std::optional(present) : std::nullopt;
+}
+
+bool Subscription::is_whole_and_next(const Source& source, const wire::Batch& batch) {
+    const auto is_granted = [&](const wire::BatchSection& section) {
+        return section.body.empty() || port_.cover(source.info.id, wire::TopicRight::keep, section.topic) == Cover::all;
+    };
+    const wire::RunSet& done = cursor_.logs.at(batch.log).done;
+    return (done.empty() || done.reaches(batch.previous_end())) && !wire::omits(batch, patterns_) &&
+           std::ranges::all_of(batch.sections, is_granted) && ticket_for(source, batch);
+}
+
+// The answer to a start is a batch only as the proof of a position.
+void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes) {
+    const auto batch = wire::read_batch(log, bytes);
+    const bool needs_proof = source.info.id != log.publisher || role_ == wire::ReaderRole::keeper;
+    if (!batch || (needs_proof && source.info.id != self_ && !wire::is_authentic(*batch))) {
+        ++counters_.forged;
+        return complain(source, "it has sent a batch of log " + text_of(log) + " that its publisher has not signed");
+    }
+    if (source.info.id != self_) counters_.bytes_received += bytes.size();
+    Track& track = tracks_.at(log);
+    if (track.reading->is_seeking) return void(track.reading->span.from = batch->end());
+    wire::Span& asked = track.reading->span;
+    if (batch->end() <= asked.from || batch->first >= asked.to) return;
+    Holding& holding = source.logs[log];
+    holding.lack({std::exchange(asked.from, batch->end()), batch->first});
+    holding.note_sent(batch->run());
+    const wire::Run* done = cursor_.logs.at(log).done.at(batch->first);
+    if (holding.is_partial && !is_whole_and_next(source, *batch)) {
+        holding.lack({batch->first, std::max(holding.end, batch->end())});
+        return stop(track);
+    }
+    if (done == nullptr || done->to < batch->end()) take_batch(source, *batch, bytes);
+    if (track.reading) on_progress(log, track);
+}
+
+void Subscription::take_batch(Source& source, const wire::Batch& batch, base::Bytes& bytes) {
+    const wire::LogId& log = batch.log;
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    const auto ticket = ticket_for(source, batch);
+    if (!ticket && role_ == wire::ReaderRole::keeper && source.info.id == log.publisher)
+        return take_without_denied(source, batch);
+    std::optional<GapReason> unusable;
+    if (!ticket) unusable = GapReason::denied;
+    if (wire::omits(batch, patterns_)) unusable = GapReason::missing;
+    const wire::Run* before = cursor.done.before(batch.previous_end());
+    const bool reopens =
+        batch.is_restore_marker() && before != nullptr && before->is_coarse() && before->to != batch.previous_end();
+    if (unusable) source.logs[log].lack({batch.first, batch.end()});
+    if (!reopens && !pass_to(batch, unusable)) return stop(tracks_.at(log));
+    if (unusable) return;
+    if (reopens) cursor.done = sink_.reopen(log, batch.previous_end(), cursor.done);
+    if (!sink_.take(batch, std::move(bytes), *ticket, cursor))
+        report_gap(log, {batch.first, batch.end()}, GapReason::missing);
+    add_done(cursor, batch.run());
+    if (reopens) stop(tracks_.at(log));
+}
+
+// A keeper stores the heads of batches that their publisher may not publish any more, or it could confirm no later one.
+void Subscription::take_without_denied(Source& source, const wire::Batch& batch) {
+    const base::EndpointId& publisher = batch.log.publisher;
+    const base::ByteView ticket = port_.ticket_of(publisher);
+    wire::Patterns granted;
+    for (const wire::BatchSection& section : batch.sections)
+        if (!section.body.empty() && port_.proves(publisher, ticket, publisher, section.topic))
+            granted.emplace_back(section.topic);
+    if (!port_.proves(publisher, ticket, publisher, {}))
+        return complain(source, "its admission ticket is not valid here");
+    if (!pass_to(batch, std::nullopt)) return stop(tracks_.at(batch.log));
+    wire::LogCursor& cursor = cursor_.logs.at(batch.log);
+    base::Bytes rest = wire::filtered(batch, granted);
+    const wire::Batch read = *wire::read_batch(batch.log, rest);
+    report_gap(batch.log, {batch.first, batch.end()}, GapReason::denied);
+    (void)sink_.take(read, std::move(rest), ticket, cursor);
+    add_done(cursor, batch.run());
+}
+
+// A gap that a holder has only claimed must not hide a true one later.
+void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const {
+    if (run.to > cursor.done.end()) cursor.gap_end = {};
+    cursor.done.add(run);
+    if (role_ != wire::ReaderRole::keeper) cursor.done.limit(wire::kCursorRunsMax);
+}
+
+// Events that come late fill a hole from its beginning, and that hole has been reported.
+bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> unusable) {
+    const wire::LogId& log = batch.log;
+    Track& track = tracks_.at(log);
+    const wire::RunSet& done = cursor_.logs.at(log).done;
+    if (!unusable && (done.at(batch.first) != nullptr || done.before(batch.first) != nullptr)) return true;
+    const wire::Span hole = done.hole_at(batch.first);
+    const auto is_later_in_hole = [&](wire::Position end) { return batch.first < end && end <= hole.to; };
+    if (hole.to != wire::kBeyondAll && std::ranges::any_of(done.missing_ends(), is_later_in_hole)) return true;
+    if (unusable && batch.end() <= cursor_.logs.at(log).gap_end) return true;
+    const bool skips = !done.reaches(batch.previous_end());
+    const wire::Position target = unusable ? batch.end() : batch.first;
+    if (skips) track.needed = batch.previous_end();
+    track.block = skips || unusable ? Sources::Thorough::yes : Sources::Thorough::no;
+    if (!may_pass(log, track, target, track.block)) {
+        track.blocked_at = target;
+        return false;
+    }
+    if (skips)
+        report_lost(log, {done.hole_at({batch.previous_epoch, batch.first.offset - 1}).from, batch.previous_end()});
+    if (unusable) report_gap(log, {skips ? batch.first : std::max(hole.from, batch.first), batch.end()}, *unusable);
+    return true;
+}
+
+// What has expired before a subscription began is no gap.
+void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    const GapReason reason = reason_of(log, span.from);
+    if (cursor_.is_new && cursor.done.empty() && reason == GapReason::expired)
+        cursor.gap_end = span.to;
+    else
+        report_gap(log, span, reason);
+}
+
+// What was reported before is not reported again.
+void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason reason) {
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    if (span.from < cursor.gap_end && cursor.gap_end <= span.to) span.from = cursor.gap_end;
+    if (span.to <= span.from) return;
+    ++counters_.gaps;
+    sink_.take(Gap{log, span, reason}, cursor);
+    cursor.gap_end = span.to;
+}
+
+// A keeper's word alone does not move the cursor. It only says that what lies before needs no gap.
+void Subscription::on_begin(Source& source, const wire::LogId& log, wire::Position position) {
+    Track& track = tracks_.at(log);
+    if (!track.reading->is_seeking || position >= wire::kBeyondAll)
+        return complain(source, "it has sent a start that was not asked for");
+    const wire::Position proven =
+        source.info.id == log.publisher ? position : std::min(position, track.reading->span.from);
+    stop(track);
+    if (make_cursor_room()) cursor_.logs.try_emplace(log, wire::LogCursor{wire::RunSet({{}, proven}), position});
+}
+
+void Subscription::on_skip(Source& source, const wire::LogId& log, const wire::Span& span) {
+    Track& track = tracks_.at(log);
+    wire::Span& asked = track.reading->span;
+    if (source.info.id != log.publisher || track.reading->is_seeking || span.from != asked.from ||
+        span.to <= span.from || span.to.epoch != span.from.epoch)
+        return complain(source, "it has skipped events of log " + text_of(log));
+    asked.from = span.to;
+    const wire::Run run{span.from, span.to, span.from.epoch};
+    source.logs[log].note_sent(run);
+    add_done(cursor_.logs.at(log), run);
+    on_progress(log, track);
+}
+
+void Subscription::on_end(Source& source, const wire::LogId& log, wire::Position end) {
+    dirty_.insert(log);
+    const Reading& reading = *tracks_.at(log).reading;
+    if (!source.logs.contains(log) || reading.is_seeking) return;
+    Holding& holding = source.logs.at(log);
+    holding.end = end;
+    std::erase_if(holding.spans, [&](const wire::Span& span) { return span.from >= end; });
+    if (!holding.spans.empty()) holding.spans.back().to = std::min(holding.spans.back().to, end);
+    holding.lack({reading.span.from, std::min(end, reading.span.to)});
+}
+
+void Subscription::on_progress(const wire::LogId& log, Track& track) {
+    track.patience = kStall;
+    if (track.stall_at) track.stall_at = port_.now() + kStall;
+    const wire::Span& asked = track.reading->span;
+    if (track.is_behind && asked.from >= std::min(asked.to, track.target)) dirty_.insert(log);
+    if (role_ == wire::ReaderRole::keeper && !sink_.follow(log, track.copy)) end_read(track);
+}
+
+}  // namespace grapevine::services::topics
