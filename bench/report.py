@@ -121,9 +121,18 @@ def text_of(section, rounds):
     return f"## {section.title}\n\n{section.text}\n\n{lines}\n\n    bench/{section.command}\n"
 
 
-def draw(results, file):
-    points = [(f"{row.what.rpartition(',')[0]}: {NAMES.get(other, other)}", ratios(row, other, rounds))
-              for section, rounds in zip(SECTIONS, results) for row in section.rows for other in row.others if "floor" not in NAMES.get(other, "")]
+def ratios_in(page):
+    """Of each row with a peer: its label, and the median, the least and the most."""
+    measure = ""
+    for cells in (line.split("|")[1:-1] for line in page.partition(KEPT_FROM)[0].splitlines()):
+        if len(cells) == 5 and (numbers := re.fullmatch(r" (\S+) \((\S+) to (\S+)\) ", cells[4])):
+            measure = cells[0].strip().rpartition(",")[0] or measure
+            if "floor" not in cells[2]:
+                yield f"{measure}: {cells[2].strip()}", [float(text.replace(",", "")) for text in numbers.groups()]
+
+
+def draw(page, file):
+    points = list(ratios_in(page))
     figure = Figure(figsize=(8, 0.21 * len(points) + 0.8), layout="constrained")
     axes = figure.subplots()
     for index, (_, values) in enumerate(points):
@@ -139,12 +148,15 @@ def draw(results, file):
         figure.savefig(file, metadata={"Date": None, "Creator": None})
 
 
+def occasion():
+    return f"{datetime.date.today()}: " + subprocess.check_output([BIN / "grapevine", "--version"], text=True).splitlines()[0]
+
+
 def introduction(count, load):
-    version = subprocess.check_output([BIN / "grapevine", "--version"], text=True).splitlines()[0]
     processor = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     return f"""# Benchmarks
 
-`scripts/benchmarks` has written this page from one run of {count} rounds, on {datetime.date.today()}: {version}; {os.cpu_count()} cores
+`scripts/benchmarks` has written this page from one run of {count} rounds, on {occasion()}; {os.cpu_count()} cores
 ({processor[1] if processor else platform.machine()}), {platform.freedesktop_os_release()["PRETTY_NAME"]}, with a load average of {load:.1f} at the start.
 
 Each cell has the median of the rounds, and their range. Absolute times on a shared machine mean little, so a peer or a *floor* (the least that
@@ -158,17 +170,25 @@ any program needs) is measured in the same round. **A ratio above 1 means that g
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
-    count, load = parser.parse_args().rounds, os.getloadavg()[0]
+    parser.add_argument("--only", nargs="+", choices=[section.title for section in SECTIONS], help="measure these sections again, and keep the others")
+    options, load = parser.parse_args(), os.getloadavg()[0]
+    sections = [section for section in SECTIONS if not options.only or section.title in options.only]
     signal.signal(signal.SIGINT, signal.default_int_handler)  # In a background job, the nodes would ignore it.
-    results = [[] for _ in SECTIONS]
-    for turn in range(count):
-        for section, rounds in zip(SECTIONS, results):
-            print(f"round {turn + 1} of {count}: {section.command}", file=sys.stderr, flush=True)
+    results = [[] for _ in sections]
+    for turn in range(options.rounds):
+        for section, rounds in zip(sections, results):
+            print(f"round {turn + 1} of {options.rounds}: {section.command}", file=sys.stderr, flush=True)
             rounds.append(measure(section))
-    page = ROOT / "docs/benchmarks.md"
-    kept = "".join(page.read_text().partition(KEPT_FROM)[1:])
-    page.write_text("\n".join([introduction(count, load), *map(text_of, SECTIONS, results), kept]))
-    draw(results, ROOT / "docs/img/benchmarks.svg")
+    file = ROOT / "docs/benchmarks.md"
+    page, tables = file.read_text(), list(map(text_of, sections, results))
+    if options.only:
+        for section, table in zip(sections, tables):
+            table += f"\nThis section is from a run of its own, of {options.rounds} rounds, on {occasion().partition(' (')[0]}.\n\n"
+            page = re.sub(rf"^## {section.title}\n.*?(?=^## )", lambda _, new=table: new, page, flags=re.DOTALL | re.MULTILINE)
+    else:
+        page = "\n".join([introduction(options.rounds, load), *tables, "".join(page.partition(KEPT_FROM)[1:])])
+    file.write_text(page)
+    draw(page, ROOT / "docs/img/benchmarks.svg")
 
 
 if __name__ == "__main__":
