@@ -261,17 +261,20 @@ bool Store::on_disk(DiskResult& result) {
     if (op.purpose == Purpose::list) on_listed(result);
     if (op.purpose == Purpose::state) saved_state_ = std::move(result.data);
     if (op.purpose == Purpose::check) is_checking_ = false;
-    Log* log = find(op.segment.first);
-    Segment* segment = log != nullptr ? log->segment(op.segment.second) : nullptr;
-    if (log != nullptr && op.purpose == Purpose::write) on_written(*log, result);
-    if (log != nullptr && op.purpose >= Purpose::scan && op.purpose <= Purpose::look) on_read(*log, op, result);
-    // A segment that cannot be renamed is as good under its old name, and is sealed after the next start.
-    if (segment != nullptr && op.purpose == Purpose::seal && result.error) {
-        static_cast<wire::SegmentName&>(*segment) = op.name;
-        if (result.error->code == base::ErrorCode::not_found) suspect(*log, segment->serial);
+    if (Log* log = find(op.segment.first)) {
+        if (op.purpose == Purpose::write) {
+            on_written(*log, result);
+        } else if (op.purpose >= Purpose::scan && op.purpose <= Purpose::look) {
+            on_read(*log, op, result);  // It may forget the log.
+        } else if (op.purpose == Purpose::tombstone && result.error && log->tombstone) {
+            submit(Purpose::other, {DiskOp::Kind::write}, *log, *log->tombstone);
+        } else if (Segment* segment = log->segment(op.segment.second);
+                   segment != nullptr && op.purpose == Purpose::seal && result.error) {
+            // A segment that cannot be renamed is as good under its old name, and is sealed after the next start.
+            static_cast<wire::SegmentName&>(*segment) = op.name;
+            if (result.error->code == base::ErrorCode::not_found) suspect(*log, segment->serial);
+        }
     }
-    if (log != nullptr && log->tombstone && op.purpose == Purpose::tombstone && result.error)
-        submit(Purpose::other, {DiskOp::Kind::write}, *log, *log->tombstone);
     if (op.purpose == Purpose::scrub && !scrub_at_) scrub_at_ = port_.now();
     if (!loaded_ && !retry_at_ && pending_.empty()) load_next();
     check_next();
