@@ -177,6 +177,7 @@ def damage_is_a_gap_unless_a_keeper_has_the_events(home):
         file = segments(writer)[0]
         file.write_bytes(file.read_bytes().replace(b"second", b"SECOND"))
         nodes.start("writer")
+        cli.wait_until(lambda: reader.ask("topics")["logs"], 30, "the reader hears of the writer's log")
         told = history(reader, "acme/**")
         gaps = [(one["from"]["offset"], one["to"]["offset"], one["reason"]) for one in told if one["event"] == "gap"]
         assert (payloads(told), gaps) == ("first\nthird\n", [(1, 2, "missing")]), told
