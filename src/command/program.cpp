@@ -249,6 +249,7 @@ int run_program(const std::vector<Command>& commands, int argc, char** argv) {
     io::occupy_standard_streams();
     if (const auto enough = io::ensure_descriptors(); !enough) return cli::fail_with(enough.error());
     std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
     return cli::closing_code(run_words(commands, words, argv));
 }
 

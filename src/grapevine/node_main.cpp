@@ -313,6 +313,7 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
 int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken other_token) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
     std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
     const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
     const auto settings = load();
     if (!settings) return cli::fail_with(settings.error());

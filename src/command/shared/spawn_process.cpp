@@ -67,7 +67,7 @@ std::vector<std::string> child_environment() {
     if (::getppid() != parent)
         ::_exit(kExecFailed);  // The parent died before the line above: nobody would send the signal.
     ::setpgid(0, 0);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGWINCH, SIGCHLD}) {
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGXFSZ, SIGWINCH, SIGCHLD}) {
         struct sigaction action{};
         const bool ignored = ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
         if (!ignored || signal != SIGHUP)  // nohup is for the children, too.
