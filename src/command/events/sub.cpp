@@ -68,6 +68,15 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
     return boost::json::serialize(request);
 }
 
+// Of a symbolic link, the file behind it is replaced.
+std::string cursor_path(const cli::Parsed& parsed) {
+    std::error_code error;
+    const std::string path = parsed.text("--cursor");
+    if (!std::filesystem::is_symlink(path, error) || !std::filesystem::exists(path, error)) return path;
+    const std::filesystem::path target = std::filesystem::canonical(path, error);
+    return error ? path : target.native();
+}
+
 // The cursor file itself is replaced all the time, so a file beside it is locked.
 class CursorLock {
 public:
@@ -218,8 +227,8 @@ private:
                 cli::fail_with({base::ErrorCode::failed, io::system_error("standard output", "sync", errno).message});
             return;
         }
-        const auto saved = io::write_file_atomically("cursor file", parsed_.text("--cursor"), cursor + '\n', 0600,
-                                                     io::Durability::synced);
+        const auto saved =
+            io::write_file_atomically("cursor file", cursor_path(parsed_), cursor + '\n', 0600, io::Durability::synced);
         if (!saved) code_ = cli::fail_with({base::ErrorCode::failed, saved.error().message});
     }
 
@@ -235,7 +244,7 @@ private:
 int run_sub(const cli::Parsed& parsed) {
     const auto request = sub_request(parsed);
     if (!request) return cli::fail_with(request.error());
-    CursorLock lock(parsed.text("--cursor"));
+    CursorLock lock(cursor_path(parsed));
     if (const auto held = parsed.has("--cursor") ? lock.take() : base::Status(); !held)
         return cli::fail_with(held.error());
     const auto cursor = read_cursor_file(parsed);
