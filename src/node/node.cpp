@@ -247,6 +247,12 @@ void Node::on_peer_elsewhere(const base::EndpointId& peer, base::TimePoint now) 
     mesh_->exchanges.on_sends_elsewhere(peer, now);
 }
 
+void Node::on_link_went_back(const base::EndpointId& peer, base::TimePoint now) {
+    if (!mesh_ || left_ || !is_neighbor(peer)) return;
+    const Input input(*this, now);
+    echo_digest(peer);
+}
+
 void Node::on_unreachable(const base::EndpointId& peer, base::TimePoint now) {
     if (left_) return;
     const Input input(*this, now);

@@ -143,6 +143,8 @@ public:
     void on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_view reason, base::TimePoint now);
     // The neighbour keeps its link with us, and sends elsewhere: perhaps to another node with our key.
     void on_peer_elsewhere(const base::EndpointId& peer, base::TimePoint now);
+    // The link uses an older connection again, which may lead to another node with the peer's key.
+    void on_link_went_back(const base::EndpointId& peer, base::TimePoint now);
     // An ICMP error says that nobody listens there. It can be forged.
     void on_unreachable(const base::EndpointId& peer, base::TimePoint now);
     // When a packet of the peer last came. Report this for each of monitored() before on_deadline().
@@ -350,6 +352,8 @@ private:
     void on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by);
     void on_known(const base::EndpointId& id);
     void on_removed(const directory::EntryRemoved& removed);
+    // Sends a member the digest that this node has of it.
+    void echo_digest(const base::EndpointId& member);
     void broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message);
     void on_seed_doubted(const base::EndpointId& id);
     void note_live_seeds();

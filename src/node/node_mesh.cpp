@@ -201,12 +201,15 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
             },
             [&](const directory::Refused& e) {
                 // It has restarted with its clock behind. Its old digest tells it to raise its sequence number.
-                if (e.refusal != directory::Refusal::other_incarnation) return;
-                if (const directory::Entry* known = mesh_->directory.find(e.from))
-                    send_whole(e.from, mesh_->topic, known->envelope(), wire::ScopeKind::swarm);
+                if (e.refusal == directory::Refusal::other_incarnation) echo_digest(e.from);
             },
         },
         effect);
+}
+
+void Node::echo_digest(const base::EndpointId& member) {
+    if (const directory::Entry* known = mesh_->directory.find(member))
+        send_whole(member, mesh_->topic, known->envelope(), wire::ScopeKind::swarm);
 }
 
 void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {

@@ -111,6 +111,19 @@ TEST(Reboot, AFabricComesBack) {
     EXPECT_TRUE(cluster.run_until(know_each_other, 60s));
 }
 
+TEST(Reboot, ANodeInACrashLoopIsNeverRefused) {
+    TestCluster cluster{1};
+    cluster.add("mesh1", "broker", {});
+    cluster.add("mesh1", "broker", {0});
+    for (std::size_t i = 0; i < 2 * quic::Limits().connections_per_peer_max; ++i) {
+        cluster.restart(1, {0});
+        ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 2s)) << i;
+        cluster.run_for(400ms);
+    }
+    const auto counters = cluster.stack(0).named_counters();
+    EXPECT_EQ(std::ranges::find(counters, "quic.dropped_peer_limit", &node::NamedCounter::name)->value, 0U);
+}
+
 // The other one had just dialled its former incarnation, and takes the new connection for one that crossed the old.
 TEST(Reboot, WhoRestartsRightAfterItJoinedHearsWhatIsSaid) {
     for (std::uint64_t seed = 0; seed < 8; ++seed) {  // Which of two connections is kept depends on the keys.

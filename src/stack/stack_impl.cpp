@@ -198,6 +198,7 @@ void Stack::Impl::carry_out(transport::LinkEffects& effects) {
                            node_.on_link_up(e.peer, dialled ? std::optional(stats->remote) : std::nullopt, now_);
                        },
                        [&](transport::PeerSendsElsewhere& e) { node_.on_peer_elsewhere(e.peer, now_); },
+                       [&](transport::LinkWentBack& e) { node_.on_link_went_back(e.peer, now_); },
                        [&](transport::LinkLost& e) {
                            if (e.reason.cause == quic::CloseCause::application_remote &&
                                e.reason.code == transport::kCloseRefused)
@@ -429,7 +430,7 @@ void Stack::Impl::on_deadline(base::TimePoint now) {
     peer_paths_.on_deadline(now, wants_.paths);
     guessing_.on_deadline(now, wants_.guesses);
     help_unanswered();
-    links_.on_deadline(now);
+    links_.on_deadline(now, wants_.links);
     if (sessions_) sessions_->on_deadline(now, wants_.sessions);
     run();
     finish_leaving(now);

@@ -367,6 +367,7 @@ void GossipLinks::on_closed(const quic::Closed& event, base::TimePoint now, Link
             if (const Link* link = find_link(other);
                 link != nullptr && link->connected && link->retirement != Retirement::dropped)
                 peer.current = other;
+        if (peer.current) out.push_back(LinkWentBack{id});
         if (peer.current) drain_queue(peer, now);
     }
     if (peer.current) return;
@@ -379,14 +380,14 @@ void GossipLinks::forget(const base::EndpointId& peer) {
     peers_.erase(peer);
 }
 
-void GossipLinks::on_deadline(base::TimePoint now) {
+void GossipLinks::on_deadline(base::TimePoint now, LinkEffects& out) {
     pacing_.on_deadline(now);
     drop_unproven(now);
     std::vector<quic::ConnectionRef> due;
     for (const auto& [connection, close_by] : close_by_)
         if (close_by <= now) due.push_back(connection);
     for (const auto connection : due)
-        close_if_drained(connection, now);
+        end_drain(connection, now, out);
 }
 
 std::optional<base::TimePoint> GossipLinks::next_deadline() const {

@@ -52,6 +52,9 @@ inline constexpr std::size_t kPendingBytesMax = 8 * 1024 * 1024;
 inline constexpr std::size_t kTopicStreamsMax = 64;  // Receive streams per connection.
 inline constexpr base::Duration kSimultaneousDial = std::chrono::seconds(2);
 inline constexpr base::Duration kDrainMax = std::chrono::seconds(5);
+// Two crossed pairs. Beyond it the oldest that drains is closed, or a peer that crashes again and again would use up
+// quic::Limits::connections_per_peer_max with the connections of its former incarnations.
+inline constexpr std::size_t kLinkConnectionsMax = 4;
 
 // Gossip that a peer sent.
 struct GossipReceived {
@@ -72,12 +75,17 @@ struct LinkLost {
 struct PeerSendsElsewhere {
     base::EndpointId peer;
 };
+// An older connection is the current one again. If two nodes have the peer's key, it leads to the one that has not
+// heard what we have from the other.
+struct LinkWentBack {
+    base::EndpointId peer;
+};
 // A dial began.
 struct LinkDialled {
     quic::ConnectionRef connection;
     base::EndpointId peer;
 };
-using LinkEffect = std::variant<GossipReceived, LinkUp, LinkLost, PeerSendsElsewhere, LinkDialled>;
+using LinkEffect = std::variant<GossipReceived, LinkUp, LinkLost, PeerSendsElsewhere, LinkWentBack, LinkDialled>;
 using LinkEffects = std::vector<LinkEffect>;
 
 struct LinkCounters {
@@ -124,7 +132,7 @@ public:
     void on_writable(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now);
     void on_streams_available(quic::ConnectionRef connection, base::TimePoint now, LinkEffects& out);
     void on_closed(const quic::Closed& event, base::TimePoint now, LinkEffects& out);
-    void on_deadline(base::TimePoint now);
+    void on_deadline(base::TimePoint now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     // Whether the topic takes another message of so many bytes now. If not, TopicRoom is reported when it does.
@@ -212,6 +220,8 @@ private:
     void retire(quic::ConnectionRef connection, Retirement retirement, base::TimePoint now);
     void retire_renewed(const Peer& peer, base::TimePoint now);
     void close_if_drained(quic::ConnectionRef connection, base::TimePoint now);
+    void end_drain(quic::ConnectionRef connection, base::TimePoint now, LinkEffects& out);
+    [[nodiscard]] static bool is_young(const Link& link, base::TimePoint now);
     void close(quic::ConnectionRef connection, std::string_view why, base::TimePoint now);
     [[nodiscard]] bool is_forsaken(const Link& link) const;
     // True if the connection is the current one again.

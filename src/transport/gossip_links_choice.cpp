@@ -20,10 +20,16 @@ void GossipLinks::choose_current(Peer& peer, quic::ConnectionRef fresh, base::Ti
     const Link& link = *find_link(fresh);
     if (!old->connected) return;  // Our own dial is still under way; it supersedes this one when it arrives.
     ++counters_.superseded;
+    const bool is_neighbor = is_neighbor_(link.peer);  // The connections of others are limited as unproven.
     const bool crossed = are_crossed(*old, link);
     const quic::Origin preferred = endpoint_.id() < link.peer ? quic::Origin::outgoing : quic::Origin::incoming;
     if (crossed && old->origin == preferred) peer.current = previous;
     retire(*peer.current == fresh ? *previous : fresh, Retirement::superseded, now);
+    if (peer.connections.size() <= kLinkConnectionsMax || !is_neighbor) return;
+    const auto oldest = std::ranges::find_if(peer.connections, [&](quic::ConnectionRef other) {
+        return other != fresh && find_link(other)->retirement != Retirement::none;
+    });
+    if (oldest != peer.connections.end()) close(*oldest, "superseded", now);
 }
 
 // What renew() left behind; else each connection but the current one retires already.
@@ -52,19 +58,25 @@ void GossipLinks::retire(quic::ConnectionRef connection, Retirement retirement, 
 
 // On a young connection the peer may not have opened its streams yet: what it sends while we close is lost. If
 // it takes that one for current, because the two did not cross as it saw them, it goes back after kDrainMax itself.
+bool GossipLinks::is_young(const Link& link, base::TimePoint now) {
+    return link.connected && now - link.made < 2 * kDrainMax;
+}
+
 void GossipLinks::close_if_drained(quic::ConnectionRef connection, base::TimePoint now) {
+    const Link* link = find_link(connection);
+    if (link == nullptr || link->retirement == Retirement::none || !link->connected || is_young(*link, now)) return;
+    if (link->outgoing.empty() && link->incoming.empty()) close(connection, "gossip streams finished", now);
+}
+
+void GossipLinks::end_drain(quic::ConnectionRef connection, base::TimePoint now, LinkEffects& out) {
+    close_by_.erase(connection);
     Link* link = find_link(connection);
     if (link == nullptr || link->retirement == Retirement::none) return;
-    const auto close_by = close_by_.find(connection);
-    const bool due = close_by != close_by_.end() && close_by->second <= now;
-    const bool young = link->connected && now - link->made < 2 * kDrainMax;
-    const bool drained = link->outgoing.empty() && link->incoming.empty() && link->connected && !young;
-    const bool forced = due && (link->retirement == Retirement::dropped || (link->incoming.empty() && !young));
-    if (due) close_by_.erase(close_by);
-    if (due && go_back_to(connection, *link, now)) return;
-    if (due && young && !forced) close_by_[connection] = now + kDrainMax;
-    if (!drained && !forced) return;
-    close(connection, "gossip streams finished", now);
+    if (go_back_to(connection, *link, now)) return out.push_back(LinkWentBack{link->peer});
+    if (link->retirement == Retirement::dropped || (link->incoming.empty() && !is_young(*link, now)))
+        close(connection, "gossip streams finished", now);
+    else if (is_young(*link, now))
+        close_by_[connection] = now + kDrainMax;
 }
 
 void GossipLinks::follow(const base::EndpointId& peer, base::TimePoint now) {
