@@ -25,7 +25,8 @@
 //  7. A removal leaves a tombstone for twice the staleness, so that old digests do not bring the entry back. If no
 //     neighbour has witnessed the death, the tombstone is provisional: after a partition the same digest is accepted.
 //  8. While the overlay's graph is inconsistent or has lost members, this node syncs with a random neighbour once in
-//     each sync_period. The peer's tombstones remove members that are lost here.
+//     each sync_period. The peer's tombstones remove members that are lost here. So it does while it has not admitted
+//     a member's newer digest.
 //
 // A directory that was never started has no entry of its own. It can mirror another node's (backdate, unlist,
 // withdraw_suspicions).
@@ -34,6 +35,7 @@
 // ledger outlive the directory. Call on_deadline at next_deadline.
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -237,8 +239,9 @@ private:
     std::size_t unheard_ = 0;
     std::vector<base::EndpointId> lost_;
     base::TimePoint sync_after_ = base::TimePoint::min();
-    std::optional<base::Timeout> stale_wait_;            // While entries are due to go stale.
-    std::optional<base::TimePoint> unlisted_counts_at_;  // From then on a neighbour without an entry is a reason.
+    std::map<base::EndpointId, base::TimePoint> missed_;  // Members whose newer digest was not admitted, and when.
+    std::optional<base::Timeout> stale_wait_;             // While entries are due to go stale.
+    std::optional<base::TimePoint> unlisted_counts_at_;   // From then on a neighbour without an entry is a reason.
     Observers observers_ = Observers::none;
     DuplicateKeyWatch duplicates_;
     Orphans orphans_;

@@ -113,7 +113,12 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
     if (!opened) return refuse(from, refusal_of(opened.error().fault), out);
     const SignedMessageRef& signed_message = *opened;
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
-    if (!admits(*signed_message, now)) return refuse(from, Refusal::not_admitted, out);
+    if (!admits(*signed_message, now)) {
+        // This node's clock may be wrong for a moment, and nobody repeats a digest.
+        if (table_.find(signed_message->signer) != nullptr && missed_.emplace(signed_message->signer, now).second)
+            want_survey(now, Haste::none);
+        return refuse(from, Refusal::not_admitted, out);
+    }
     if (std::holds_alternative<wire::Accusation>(signed_message->claim))
         accept_accusation(from, *signed_message, source, now, out);
     else if (signed_message->signer == self_)
@@ -243,6 +248,7 @@ void Directory::accept_own(const base::EndpointId& from, const wire::SignedMessa
 void Directory::accept_digest(const SignedMessageRef& pooled, Source source, base::TimePoint now, Effects& out) {
     const wire::SignedMessage& signed_message = *pooled;
     ++counters_.accepted;
+    missed_.erase(signed_message.signer);
     const auto& digest = std::get<wire::Digest>(signed_message.claim);
     const Entry* known = table_.find(signed_message.signer);
     const bool added = known == nullptr;

@@ -10,6 +10,8 @@ namespace grapevine::directory {
 
 namespace {
 
+// A clock that is ahead for longer expels the members, and their digests come again when they are admitted anew.
+constexpr base::Duration kMissedFor = std::chrono::minutes(2);
 // A survey takes time by the number of members, so the pause grows with it. The values are our own choice.
 constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
 constexpr base::Duration kSurveyPausePerMember = std::chrono::microseconds(500);
@@ -66,14 +68,17 @@ void Directory::survey(base::Now now, Effects& out) {
     cut_off_ = found.members.size() - found.linked;
     choose_upkeep(found, now);
     probes_.on_survey(found, suspicions_, wait, now, out);
-    const bool is_inconsistent = found.mismatches > 0 || !lost_.empty();
+    std::erase_if(missed_,
+                  [&](const auto& one) { return table_.find(one.first) == nullptr || now >= one.second + kMissedFor; });
+    const bool owes_sync = found.mismatches > 0 || (!missed_.empty() && !neighbors.empty());
+    const bool is_inconsistent = owes_sync || !lost_.empty();
     if (is_inconsistent && now >= sync_after_ && !neighbors.empty()) {
         out.emplace_back(CompareWith{neighbors[rng_.index(neighbors.size())]});
         sync_after_ = now + now.stretch(config_.sync_period);
     }
     survey_at_.reset();
     const bool goes_on = cut_off_ > 0 || unlisted_counts_at_ > now.time();
-    const auto again_at = found.mismatches > 0 ? std::optional(sync_after_) : found.again_at;
+    const auto again_at = owes_sync ? std::optional(sync_after_) : found.again_at;
     if (goes_on || again_at) want_survey(now, has_lost_links || is_inconsistent ? Haste::some : Haste::none);
     if (!goes_on && again_at) survey_at_ = std::max(*survey_at_, *again_at);
 }
