@@ -52,6 +52,7 @@ void write_log_cursor(Writer& out, const LogCursor& log) {
     }
     positions.position(log.gap_end > done.end() ? log.gap_end : Position());
     out.varint(log.listed);
+    positions.position(log.branch_end);
 }
 
 LogCursor read_log_cursor(Reader& in) {
@@ -67,6 +68,7 @@ LogCursor read_log_cursor(Reader& in) {
     }
     if (const Position gap_end = positions.position(); gap_end > log.done.end()) log.gap_end = gap_end;
     log.listed = in.u32("listed");
+    log.branch_end = positions.position();
     return log;
 }
 

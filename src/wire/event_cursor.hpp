@@ -3,7 +3,8 @@
 // A *cursor* says what a subscriber has read of each log. The subscriber keeps it, as text: "cursor" and the base32 of
 //
 //   checksum of the rest (8 bytes) · version u8 · pattern · is new · start time u64 · list of logs
-//   log  publisher (32 bytes) · tenant, or nothing for that of the log before · list of runs · gap end · listed u32
+//   log  publisher (32 bytes) · tenant, or nothing for that of the log before · list of runs · gap end · listed u32 ·
+//        branch end
 //   run  previous epoch · from · to
 //
 // A position is an epoch and an offset u64. An epoch is 0 for none, 1 for the one that was written last, or 2 and eight
@@ -29,6 +30,7 @@ struct LogCursor {
     RunSet done{};             // What was delivered, or lies before the start. A gap is not: its events may still come.
     Position gap_end{};        // Up to here, a gap beyond done.end() was reported or needs no report.
     std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
+    Position branch_end{};     // The last LogListed::branch_end that was reported as a gap, or needs no report.
     friend bool operator==(const LogCursor&, const LogCursor&) = default;
 };
 

@@ -53,7 +53,8 @@ ScannedRecord skip_damage(base::ByteView data) {
 
 std::string segment_path(const LogId& log, const SegmentName& name) {
     std::vector<std::uint64_t> numbers{name.first.epoch, name.first.offset};
-    if (name.kind == SegmentName::Kind::expired) numbers.push_back(name.stored_ms);
+    if (name.kind == SegmentName::Kind::expired)
+        numbers.insert(numbers.end(), {name.stored_ms, name.branch_end.epoch, name.branch_end.offset});
     if (name.kind == SegmentName::Kind::sealed)
         numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
                                        name.filter, name.has_ids ? 1U : 0U});
@@ -74,7 +75,8 @@ std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view
     for (std::size_t i = 0; i < n.size() && next < end; ++i)
         next = std::from_chars(next, end, n[i], 16).ptr + 1;
     SegmentName name{static_cast<SegmentName::Kind>(suffix - kSegmentSuffixes.begin()), n[0], {n[1], n[2]}, n[2]};
-    if (name.kind == SegmentName::Kind::expired) name.stored_ms = n[3];
+    if (name.kind == SegmentName::Kind::expired)
+        name = {name.kind, name.serial, name.first, n[2], 0, n[3], 0, 0, false, {n[4], n[5]}};
     if (name.kind == SegmentName::Kind::sealed)
         name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
     const LogId log{*publisher, *tenant};
@@ -129,6 +131,9 @@ base::Bytes encode(const EventState& state) {
         write(body, span.from);
         write(body, span.to);
     }
+    body.varint(state.keep.size());
+    for (const std::string& pattern : state.keep)
+        body.text(pattern);
     return with_checksum(body.take());
 }
 
@@ -147,6 +152,9 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
         span = {read_position(in), read_position(in)};
         if (span.to < span.from || span.to >= kBeyondAll) in.fail("log", "has no valid end");
     }
+    for (std::size_t left = in.count("patterns", kPatternsMax); left > 0 && in.ok(); --left)
+        if (!check_pattern(state.keep.emplace_back(base::as_text(in.bytes("pattern", kTopicBytesMax)))))
+            in.fail("pattern", "is not valid");
     return in.finish(std::move(state));
 }
 

@@ -11,13 +11,13 @@
 //
 //   SERIAL-EPOCH-FIRST.open                                   a segment that grows
 //   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
-//   SERIAL-EPOCH-END-STORED.expired                           an empty file: all before this position has expired
+//   SERIAL-EPOCH-END-STORED-BRANCH-END.expired                an empty file: all before this position has expired
 //
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
-// "state" keeps that clock, the keepers that the node knows, and how much it had of each log:
+// "state" keeps that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
 //   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
-//   list of (log, first position, end)
+//   list of (log, first position, end) · list of patterns
 
 #include <cstddef>
 #include <cstdint>
@@ -47,6 +47,7 @@ struct SegmentName {
     std::uint64_t stored_ms = 0, published_ms = 0;  // The latest of its batches.
     std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
     bool has_ids = false;                           // Some event has a kEventIdHeader.
+    Position branch_end{};                          // Only of an expired one: as in LogListed.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
@@ -84,6 +85,7 @@ struct EventState {
     std::uint64_t first_ms = 0, running_ms = 0;
     std::map<base::EndpointId, KnownKeeper> keepers{};  // At most kKnownKeepersMax.
     std::map<LogId, Span> logs{};                       // At most kSavedLogsMax.
+    Patterns keep{};                                    // At most kPatternsMax.
     friend bool operator==(const EventState&, const EventState&) = default;
 };
 [[nodiscard]] base::Bytes encode(const EventState& state);

@@ -94,6 +94,8 @@ struct LogListed {
     CopyState state = CopyState::idle;
     bool is_partial = false;     // It keeps only some of the topics that the reader wants.
     std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
+    // Where the last branch ended that a restore has cut off, and that has expired here. No later batch tells of it.
+    Position branch_end{};
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {

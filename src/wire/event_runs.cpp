@@ -109,4 +109,18 @@ std::optional<Span> RunSet::first_lacking(std::span<const Span> offered, const R
     return std::nullopt;
 }
 
+std::uint64_t RunSet::count_lacking(std::span<const Span> offered) const {
+    const auto length = [](Position from, Position to) { return to.offset - std::min(from.offset, to.offset); };
+    std::uint64_t count = 0;
+    for (const Span& span : offered) {
+        if (!first_lacking({&span, 1}, {})) continue;
+        std::uint64_t left = length(span.from, span.to);
+        for (const Run& run : runs_)
+            if (run.from < span.to && span.from < run.to)
+                left -= std::min(left, length(std::max(run.from, span.from), std::min(run.to, span.to)));
+        count += std::max<std::uint64_t>(left, 1);
+    }
+    return count;
+}
+
 }  // namespace grapevine::wire

@@ -72,6 +72,9 @@ public:
     // lacks. It ends where this set goes on. The event before `needed` is known to exist.
     [[nodiscard]] std::optional<Span> first_lacking(std::span<const Span> offered, const RunSet& excluded,
                                                     Position needed = {}) const;
+    // How many of these events it lacks. It may be more if this set has a branch that the spans do not, but not if the
+    // result is 0.
+    [[nodiscard]] std::uint64_t count_lacking(std::span<const Span> offered) const;
 
     friend bool operator==(const RunSet&, const RunSet&) = default;
 

@@ -65,5 +65,12 @@ TEST(RunSet, ALimitKeepsAHoleAsLongAsItCan) {
     EXPECT_EQ(set, run_set({{{1, 0}, {1, 4}, 0}, {{1, 6}, {3, 20}, 1}}));
 }
 
+TEST(RunSet, CountsWhatItLacksOfEachBranch) {
+    const RunSet own = run_set({{{1, 0}, {1, 1}}, {{2, 1}, {2, 4}, 1}});
+    EXPECT_EQ(own.count_lacking(std::vector<Span>{{{1, 0}, {2, 4}}}), 0U);
+    EXPECT_EQ(own.count_lacking(std::vector<Span>{{{1, 0}, {2, 9}}}), 5U);
+    EXPECT_EQ(own.count_lacking(std::vector<Span>{{{1, 0}, {1, 3}}, {{2, 1}, {2, 4}}}), 2U);
+}
+
 }  // namespace
 }  // namespace grapevine::wire

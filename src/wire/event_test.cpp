@@ -111,7 +111,7 @@ TEST(LogFrames, EachHasItsBytes) {
         LogKept{"a", span},
         Park{},
         Woken{},
-        LogListed{log, {span}, {1, 3}, CopyState::current, true, 2},
+        LogListed{log, {span}, {1, 3}, CopyState::current, true, 2, {1, 1}},
         ListEnd{3, true, {{}}},
         ReadBegin{2, {1, 2}},
         ReadBatch{2, {9, 9}},
@@ -129,12 +129,12 @@ TEST(LogFrames, EachHasItsBytes) {
         append_frame(bytes, frame);
     EXPECT_EQ(base::hex_encode(bytes),
               "6108010104612f2a2a0162006327020000000000000000000000000000000000000000000000000000000000000000016101"
-              "07ac026401026501036614016100000000000000010200000000000000010367006800694100000000000000000000000000"
+              "07ac026401026501036614016100000000000000010200000000000000010367006800694a00000000000000000000000000"
               "0000000000000000000000000000000000000001610100000000000000010200000000000000010300000000000000010302"
-              "01026a2303010100000000000000000000000000000000000000000000000000000000000000006b0a020000000000000001"
-              "026c030209096d13020000000000000001020000000000000001036e0a020000000000000001036f01017003026e6f715200"
-              "000000000000000000000000000000000000000000000000000000000000000161050103612f620102030100000000000000"
-              "000000000000000000000000000000000000000000000000000104010203047202020873007400");
+              "01020000000000000001016a2303010100000000000000000000000000000000000000000000000000000000000000006b0a"
+              "020000000000000001026c030209096d13020000000000000001020000000000000001036e0a020000000000000001036f01"
+              "017003026e6f715200000000000000000000000000000000000000000000000000000000000000000161050103612f620102"
+              "030100000000000000000000000000000000000000000000000000000000000000000104010203047202020873007400");
     LogFrameReader reader;
     reader.feed(bytes);
     for (const LogFrame& frame : frames)
@@ -160,8 +160,8 @@ TEST(EventCursor, IsRefusedIfDamagedOrOfAnotherPattern) {
     const Cursor cursor{"a/**", ReadStart::at_time(5), {{{{}, "a"}, {RunSet({{}, {1, 2}}), {1, 4}, 20}}}};
     const std::string text = cursor_text(cursor);
     EXPECT_EQ(text,
-              "cursorhhi5bv4bmxcwyaiemexsukqbauaqaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabmeaqaaaaaiaaaa"
-              "aaaaaaaaicaecbi");
+              "cursorqftjtxsdl3y6yaiemexsukqbauaqaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabmeaqaaaaaiaaaa"
+              "aaaaaaaaicaecbiaaa");
     EXPECT_EQ(*parse_cursor(text + "\n", "a/**"), cursor);
     EXPECT_EQ(parse_cursor(text, "b/**").error().message, "cursor: is of pattern 'a/**', not of 'b/**'");
     for (std::size_t size = 0; size < text.size(); ++size)
@@ -174,7 +174,7 @@ TEST(EventFiles, NamesHaveOneForm) {
     for (const auto& [name, file] :
          {std::pair(SegmentName{open, 1, {9, 2}, 2}, "0000000000000001-9-2.open"),
           {{sealed, 1, {9, 2}, 3, 8, 4, 5, 26, true}, "0000000000000001-9-2-3-8-4-5-1a-1.log"},
-          {{expired, 0, {9, 3}, 3, 0, 4}, "0000000000000000-9-3-4.expired"}}) {
+          {{expired, 0, {9, 3}, 3, 0, 4, 0, 0, false, {8, 5}}, "0000000000000000-9-3-4-8-5.expired"}}) {
         const std::string path = "a/" + std::string(64, '0') + '/' + file;
         EXPECT_EQ(segment_path(log, name), path);
         EXPECT_EQ(parse_segment_path(path), std::pair(log, name));
@@ -210,10 +210,10 @@ TEST(EventFiles, ALoneReadingTakes150BytesAtMost) {
 TEST(EventFiles, TheStateHasOneForm) {
     const EventState state{5, 300, {{{}, {{3}, true}}}, {{{{}, "a"}, {{1, 2}, {1, 3}}}}};
     base::Bytes bytes = encode(state);
-    EXPECT_EQ(
-        base::hex_encode(bytes),
-        "322d5b30580bd77405ac020100000000000000000000000000000000000000000000000000000000000000000000000000000003010100"
-        "000000000000000000000000000000000000000000000000000000000000000161000000000000000102000000000000000103");
+    EXPECT_EQ(base::hex_encode(bytes),
+              "1fc9bc414cab932a05ac02010000000000000000000000000000000000000000000000000000000000000000000000000000"
+              "0003010100000000000000000000000000000000000000000000000000000000000000000161000000000000000102000000"
+              "00000000010300");
     EXPECT_EQ(*decode_event_state(bytes), state);
     bytes.back() ^= 1U;
     EXPECT_FALSE(decode_event_state(bytes));

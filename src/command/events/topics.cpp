@@ -63,6 +63,7 @@ std::string topics_text(const boost::json::object& answer) {
                                {text_in(*row, "role") == "keeper" ? shown_in(*row, "name") : "itself"},
                                count_cell(*row, "first"),
                                count_cell(*row, "end"),
+                               count_cell(*row, "events"),
                                size_cell(*row),
                                {shortfall_words(*row)}});
         for (const boost::json::object* row : objects_in(*log, "readers"))
@@ -86,7 +87,14 @@ std::string topics_text(const boost::json::object& answer) {
     add_table(out, {{"TOPIC"}, {"PUBLISHERS", right}, {"EVENTS", right}, {"SIZE", right}, {"PER SECOND", right}},
               std::move(topics));
     add_table(out,
-              {{"TENANT"}, {"PUBLISHER"}, {"HELD BY"}, {"FIRST", right}, {"END", right}, {"SIZE", right}, {"AT RISK"}},
+              {{"TENANT"},
+               {"PUBLISHER"},
+               {"HELD BY"},
+               {"FIRST", right},
+               {"END", right},
+               {"EVENTS", right},
+               {"SIZE", right},
+               {"AT RISK"}},
               std::move(holders));
     add_table(out, {{"TENANT"}, {"PUBLISHER"}, {"READ BY"}, {"AS"}, {"FROM"}, {"LAG", right}}, std::move(readers));
     add_table(out, {{"READ BY " + text_in(answer, "node")}, {"AS"}, {"LAG", right}, {"WAITING FOR"}},
@@ -97,25 +105,37 @@ std::string topics_text(const boost::json::object& answer) {
     return out;
 }
 
+std::vector<wire::Span> spans_in(const boost::json::object& holder) {
+    const auto position = [](const boost::json::object& span, std::string_view end) {
+        const boost::json::value* value = span.if_contains(end);
+        if (value == nullptr || !value->is_object()) return wire::Position();
+        return wire::Position{std::strtoull(text_in(value->get_object(), "epoch").c_str(), nullptr, 16),
+                              number_in(value->get_object(), "offset")};
+    };
+    std::vector<wire::Span> spans;
+    for (const boost::json::object* span : objects_in(holder, "spans"))
+        spans.push_back({position(*span, "from"), position(*span, "to")});
+    return spans;
+}
+
 // Adds the cursor as a reader of each log.
 base::Status add_cursor(const cli::Parsed& parsed, Reply& reply) {
     const std::string file = parsed.text("--cursor");
     const auto text = io::read_file("cursor file", file, wire::kCursorTextMax, io::Privacy::anyone);
     if (!text) return base::invalid(text.error().message);
-    const auto cursor = wire::parse_cursor(*text, parsed.positionals[0]);
+    const auto cursor = text->empty() ? wire::Cursor() : wire::parse_cursor(*text, parsed.positionals[0]);
     if (!cursor) return tl::unexpected(cursor.error());
     boost::json::array logs;
     for (const boost::json::object* listed : objects_in(reply.value, "logs")) {
         const auto publisher = base::EndpointId::parse(text_in(*listed, "publisher")).value_or(base::EndpointId());
         const auto read = cursor->logs.find({publisher, text_in(*listed, "tenant")});
-        const std::uint64_t offset = read == cursor->logs.end() ? 0 : read->second.done.end().offset;
-        std::uint64_t end = offset;
+        const wire::RunSet done = read == cursor->logs.end() ? wire::RunSet() : read->second.done;
+        std::uint64_t lag = 0;
         for (const boost::json::object* holder : objects_in(*listed, "holders"))
-            end = std::max(end, number_in(*holder, "end"));
+            lag = std::max(lag, done.count_lacking(spans_in(*holder)));
         boost::json::object log = *listed;
         if (boost::json::array* readers = log["readers"].if_array())
-            readers->push_back(
-                {{"name", cli::json_text(file)}, {"role", "cursor"}, {"holder", "-"}, {"lag", end - offset}});
+            readers->push_back({{"name", cli::json_text(file)}, {"role", "cursor"}, {"holder", "-"}, {"lag", lag}});
         logs.push_back(std::move(log));
     }
     reply.value["logs"] = std::move(logs);
@@ -142,7 +162,8 @@ Command topics_command() {
             .summary = "list topics, the publishers and keepers that hold them, and their readers",
             .details =
                 "A running node asks all holders. They count the events of each topic since their own start. FIRST and "
-                "END are the offsets that a holder has. Readers are listed while they read. The last table shows the "
+                "END are the offsets that a holder has; after a restore they repeat, so compare EVENTS too. Readers "
+                "are listed while they read. The last table shows the "
                 "node's own subscriptions, and whom "
                 "they are waiting for.",
             .codes = "0 listed, 1 failed, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",

@@ -30,6 +30,10 @@ json::object position_object(const wire::Position& position) {
     return {{"epoch", epoch_text(position.epoch)}, {"offset", position.offset}};
 }
 
+json::object span_object(const wire::Span& span) {
+    return {{"from", position_object(span.from)}, {"to", position_object(span.to)}};
+}
+
 json::object event_object(const topics::Event& event) {
     json::object out;
     out.reserve(9);
@@ -230,6 +234,8 @@ json::object TopicSurvey::log_row(const wire::LogId& log, const Found& found) co
                          {"role", id == log.publisher ? "publisher" : "keeper"},
                          {"first", held.listed.spans.empty() ? end : held.listed.spans.front().from.offset},
                          {"end", end},
+                         {"events", wire::RunSet().count_lacking(held.listed.spans)},
+                         {"spans", array_of(held.listed.spans, span_object)},
                          {"bytes", held.bytes},
                          {"missing", held.shortfall.missing},
                          {"under_copied", held.shortfall.under_copied},

@@ -81,9 +81,26 @@ void Engine::on_loaded() {
         id.publisher == self_ ? holdings_.publishes.add(id.tenant) : watch_.on_copy_changed(log);
     if (!holdings_.all().empty()) watch_.look_soon();
     update_holdings();
+    report_unkept(state_.replace_keep(config_.keep));
     if (config_.keep.empty() || is_draining_) return;
+    for (const auto& [id, log] : store_.logs())
+        if (!wire::within_tenant(config_.keep, id.tenant).empty()) keeper_.review_room(log);
     keeping_.emplace(parts(), keeper_, wire::ReaderRole::keeper, config_.keep, keeper_.cursor(self_));
     introduce_holders(*keeping_);
+}
+
+// Readers no longer ask this node for these topics, so they cannot notice that it had the only copy.
+void Engine::report_unkept(const wire::Patterns& before) {
+    for (const std::string& pattern : before) {
+        const auto has_copies = [&](const auto& entry) {
+            return entry.first.publisher != self_ && !entry.second.extents.empty() &&
+                   wire::covers(wire::tenant_of(pattern), entry.first.tenant);
+        };
+        if (wire::covers(config_.keep, pattern) || std::ranges::none_of(store_.logs(), has_copies)) continue;
+        on_incident({"unkept " + pattern, "this node has kept '" + pattern +
+                                              "', and now serves only what --keep covers. The rest stays on its disk "
+                                              "until it expires; if no other keeper has it, keep it again"});
+    }
 }
 
 void Engine::update_holdings() {
@@ -115,10 +132,11 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == appended) return on_appended(log);
     if (change == revised) holder_.on_changed(log.id, Holder::Urgency::now);
     if ((change == written || change == failed) && log.id.publisher == self_ && publisher_.uses_ids(log.id))
-        holder_.on_changed(log.id, Holder::Urgency::lazy);
+        holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
     if (!keeping_) return;
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
+    if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
     if (log.id.publisher == self_ || change == failed) return;
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
     if (change == revised) watch_.on_copy_changed(log);

@@ -218,7 +218,12 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
         return std::ranges::any_of(config_.keep, [&](std::string_view kept) { return wire::overlaps(kept, pattern); });
     };
     if (is_partial && std::ranges::none_of(wanted, overlaps_kept)) return;
-    links_.send(link, wire::LogListed{log.id, log.spans(), log.end, log.copy, is_partial, log.revision});
+    wire::LogListed listed{log.id, log.spans(), log.end, log.copy, is_partial, log.revision, log.branch_end(log.floor)};
+    if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
+        listed.end = withheld->run.previous_end();  // Or readers would wait for the disk.
+        cut(listed.spans, listed.end);
+    }
+    links_.send(link, listed);
     if (reader.open->role == wire::ReaderRole::inspector) describe(link, reader, log);
 }
 

@@ -94,6 +94,7 @@ void Holder::send_next(LinkId link, Reader& reader) {
         const Segment& segment = log->segments.at(extent->segment);
         if (from >= segment.written_end()) {
             if (segment.has_ids && !log->error) return;  // publisher.hpp, rule 5.
+            if (segment.has_ids) return send_end(link, reader, number, log->first_withheld()->run.previous_end());
             const auto key = [](const UnwrittenBatch& one) { return std::pair(one.segment, one.run.to); };
             const UnwrittenBatch& next = *std::ranges::upper_bound(log->tail, std::pair(segment.serial, from), {}, key);
             bytes += next.bytes.size();

@@ -58,6 +58,7 @@ void Inbox::rewind(wire::Cursor& cursor) const {
             cursor.logs[batch != nullptr ? batch->head.log : std::get<Gap>(std::get<Item>(entry.content)).log];
         log.done = entry.before->done;
         log.gap_end = entry.before->gap_end;
+        log.branch_end = entry.before->branch_end;
         if (batch == nullptr || batch->taken == 0) continue;
         const wire::Position first = batch->head.first;
         const wire::Position end{first.epoch, first.offset + batch->events[batch->taken - 1].index + 1};

@@ -12,20 +12,30 @@ wire::Cursor Keeper::cursor(const base::EndpointId& self) const {
     return cursor;
 }
 
-// A failed write is reported by the store. A keeper that has only fallen behind for a moment stays `current`.
-bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
-    const auto log = store_.find_or_add(id);
-    const base::Status room = log ? store_.has_room(**log, 1) : base::Status(tl::unexpected(log.error()));
-    const std::string subject = "tenant " + id.tenant;
-    if (room && stopped_.erase(id.tenant) > 0) port_.report(LogTrouble{subject, ""});
-    if (!room && stopped_.size() < 2 * kTenantsMax && stopped_.insert(id.tenant).second)
+void Keeper::note(const std::string& subject, const base::Status& room) {
+    if (room && stopped_.erase(subject) > 0) port_.report(LogTrouble{subject, ""});
+    if (!room && stopped_.size() < 2 * kTenantsMax && stopped_.insert(subject).second)
         port_.report(LogTrouble{subject, room.error().message + "; this keeper copies no more of it"});
+}
+
+bool Keeper::review_room(const Log& log) {
+    const base::Status room = store_.has_room(log, 1);
+    note("tenant " + log.id.tenant, room);
+    return room.has_value();
+}
+
+// A keeper that has only fallen behind for a moment stays `current`.
+bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
+    const bool is_new = store_.find(id) == nullptr;
+    const auto log = store_.find_or_add(id);
+    if (is_new) note(kNewLogs, log ? base::Status() : tl::unexpected(log.error()));
     if (!log) return false;
+    const bool room = review_room(**log);
     wire::CopyState& copy = (*log)->copy;
     const wire::CopyState now = !room || state == wire::CopyState::idle ? wire::CopyState::idle : std::max(state, copy);
     if (std::exchange(copy, now) != now) holder_.on_changed(id, Holder::Urgency::now);
     store_.forget_if_empty(id);
-    return room.has_value();
+    return room;
 }
 
 bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,

@@ -26,10 +26,16 @@ public:
     // With all that the store need not fetch.
     [[nodiscard]] wire::Cursor cursor(const base::EndpointId& self) const;
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
+    // Tells health whether the log's tenant has room, also while no holder offers more of it.
+    bool review_room(const Log& log);
+    void on_log_forgotten() { note(kNewLogs, {}); }
 
     [[nodiscard]] bool is_full() const override { return store_.unwritten_bytes() >= kKeeperUnwrittenMax; }
 
 private:
+    static constexpr const char* kNewLogs = "new logs";
+
+    void note(const std::string& subject, const base::Status& room);
     [[nodiscard]] bool follow(const wire::LogId& id, wire::CopyState state) override;
     [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
                             const wire::LogCursor& before) override;
@@ -42,7 +48,7 @@ private:
     Store& store_;
     Holder& holder_;
     Counters& counters_;
-    std::set<std::string> stopped_;  // Tenants.
+    std::set<std::string> stopped_;  // Subjects of health.
 };
 
 }  // namespace grapevine::services::topics

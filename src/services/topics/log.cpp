@@ -92,6 +92,25 @@ std::vector<wire::Span> Log::spans() const {
     return all.spans(wire::kListedSpansMax);
 }
 
+// A branch has ended where the offsets go back.
+wire::Position Log::branch_end(wire::Position until) const {
+    wire::Position found = tombstone ? tombstone->branch_end : wire::Position(), last = floor;
+    for (auto extent = extents.begin(); extent != extents.end() && last <= until; last = (extent++)->to)
+        if (extent->from.offset < last.offset) found = last;
+    return found;
+}
+
+const UnwrittenBatch* Log::first_withheld() const {
+    const auto batch =
+        std::ranges::find_if(tail, [&](const UnwrittenBatch& one) { return segments.at(one.segment).has_ids; });
+    return batch == tail.end() ? nullptr : &*batch;
+}
+
+void cut(std::vector<wire::Span>& spans, wire::Position end) {
+    std::erase_if(spans, [&](const wire::Span& span) { return span.from >= end; });
+    if (!spans.empty()) spans.back().to = std::min(spans.back().to, end);
+}
+
 wire::RunSet Log::done() const {
     wire::RunSet all({{}, floor});
     for (const Extent& extent : extents)

@@ -93,6 +93,10 @@ struct Log {
 
     // What it can serve, in at most wire::kListedSpansMax.
     [[nodiscard]] std::vector<wire::Span> spans() const;
+    // As in wire::LogListed, if all before `until` has expired.
+    [[nodiscard]] wire::Position branch_end(wire::Position until) const;
+    // The first batch that readers do not get before it is on disk (publisher.hpp, rule 5). Null: there is none.
+    [[nodiscard]] const UnwrittenBatch* first_withheld() const;
     // What need not be fetched: that which is complete, or has expired.
     [[nodiscard]] wire::RunSet done() const;
     // How many events it lacks between or after those that it has had.
@@ -102,6 +106,9 @@ struct Log {
     // The first event that is not on disk yet; wire::kBeyondAll if all are.
     [[nodiscard]] wire::Position first_unwritten() const;
 };
+
+// Removes all from `end` on.
+void cut(std::vector<wire::Span>& spans, wire::Position end);
 
 // For people: "acme of 239dc9a1b2".
 std::string text_of(const wire::LogId& log);

@@ -58,6 +58,46 @@ TEST_F(Losses, NoKeeperHasAnIdThatACrashTakesFromItsPublisher) {
     EXPECT_EQ(read_all(), (Lines{"first", "order", "caught up"}));
 }
 
+TEST_F(Losses, NoKeeperHasAnIdThatAFullDiskHasRefused) {
+    start_keeper();
+    World::Node& publisher = start();
+    publish(publisher, {"first"});
+    publisher.is_disk_full = true;
+    publish_with_id(publisher, "order");
+    world_.run_for(2s);
+    EXPECT_EQ(read_all(), (Lines{"first", "caught up"}));
+    publisher.is_disk_full = false;
+    restart(publisher);
+    publish_with_id(publisher, "order");
+    world_.run_for(2s);
+    EXPECT_EQ(read_all(), (Lines{"first", "order", "caught up"}));
+}
+
+TEST_F(Losses, ARetryNeedsNoRoomUnlessTheOriginalWasPurged) {
+    World::Node& node = start({.has_disk = true, .quotas = {{"acme", 10'000}}});
+    publish_with_id(node, "order");
+    while (node.engine->publish("acme/b", {}, base::as_bytes("ballast of some bytes"), {}))
+        world_.settle(node);
+    publish_with_id(node, "order");
+    world_.run_for(1s);
+    EXPECT_EQ(acks_[1], "stored");
+    ASSERT_TRUE(node.engine->purge({"acme"}));
+    publish_with_id(node, "order");
+    world_.run_for(1s);
+    EXPECT_EQ(read_all(), (Lines{"order", "caught up"}));
+}
+
+TEST_F(Losses, ALogWithoutFilesKeepsItsEnd) {
+    World::Node& node = start();
+    publish(node, {"only"});
+    node.disk.files.erase(path_with(node, "only"));
+    (void)read_all();  // So the node notices.
+    stop(node);
+    world_.start(node);
+    world_.run_for(2s);
+    EXPECT_EQ(node.engine->publish("acme/a", {}, {}, {})->offset, 1U);
+}
+
 TEST_F(Losses, ARetryIsStoredIfTheOriginalWasDroppedUncopied) {
     World::Node &keeper = start_keeper(), &publisher = start();
     retire(keeper);
@@ -87,6 +127,44 @@ TEST_F(Losses, AFileThatIsDeletedFromEitherEndOfAStoppedLogIsMissed) {
     }
 }
 
+TEST_F(Losses, WhatARestoreCutOffIsAGapOnceWhenItExpiresUnread) {
+    World::Node &keeper = start_keeper(), &publisher = start(), &reader = start();
+    publish(publisher, {"read"});
+    world_.run_for(2s);
+    const SubscriptionId first = subscribe(reader);
+    EXPECT_EQ(read(reader, first), (Lines{"read", "caught up"}));
+    const wire::Cursor cursor = reader.engine->cursor(first);
+    reader.engine->unsubscribe(first);
+    const auto backup = publisher.disk.files;
+    publish(publisher, {"cut", "off"});
+    retire(publisher);
+    publisher.disk.files = backup;
+    world_.start(publisher);
+    world_.run_for(2s);
+    publish(publisher, {"new"});
+    world_.run_for(2s);
+    ASSERT_TRUE(keeper.engine->purge({"acme"}));
+    world_.settle(keeper);
+    world_.run_for(1s);
+    restart(keeper);
+    const SubscriptionId second = resume(reader, cursor);
+    EXPECT_EQ(read(reader, second), (Lines{"new", "expired 1..3", "caught up"}));
+    EXPECT_EQ(read(reader, resume(reader, reader.engine->cursor(second))), (Lines{"caught up"}));
+    EXPECT_EQ(read_all(), (Lines{"read", "new", "caught up"}));
+}
+
+TEST_F(Losses, AKeeperAtItsQuotaConfirmsWhatItHasAfterARestart) {
+    World::Node &keeper = start({.has_disk = true, .keep = {"**"}, .quotas = {{"acme", 10'000}}}), &publisher = start();
+    publish(publisher, Lines(20, std::string(1000, '.')));
+    world_.run_for(6s);
+    const std::uint64_t uncopied = publisher.engine->shortfall().uncopied;
+    restart(keeper);
+    world_.run_for(6s);
+    EXPECT_LT(uncopied, 20U);
+    EXPECT_EQ(publisher.engine->shortfall().uncopied, uncopied);
+    EXPECT_EQ(keeper.engine->status({}).lag, uncopied);
+}
+
 TEST_F(Losses, NothingAgesBeforeTheMeshIsFound) {
     World::Node& sensor = world_.add({.has_disk = true, .retention_age = 1h});
     sensor.finds_mesh = false;
@@ -99,6 +177,41 @@ TEST_F(Losses, NothingAgesBeforeTheMeshIsFound) {
     world_.settle(sensor);
     world_.run_for(1s);
     EXPECT_EQ(sensor.engine->counters().segments_expired, 1U);
+}
+
+TEST_F(Losses, AFileThatGoesWhileTheDiskIsFullDoesNotStopItsLog) {
+    World::Node& node = start();
+    publish(node, {"first"});
+    node.is_disk_full = true;
+    publish(node, {"second"});
+    node.disk.files.erase(path_with(node, "first"));
+    node.is_disk_full = false;
+    world_.run_for(3s);
+    publish(node, {"third"});
+    EXPECT_EQ(acks_[2], "stored");
+}
+
+TEST_F(Losses, AKeeperAtItsQuotaSaysSoWithoutAPublisherAndUntilItHasRoom) {
+    World::Node &keeper = start({.has_disk = true, .keep = {"**"}, .quotas = {{"acme", 10'000}}}), &publisher = start();
+    publish(publisher, Lines(20, std::string(1000, '.')));
+    retire(publisher);
+    restart(keeper);
+    EXPECT_NE(troubles_of(keeper).find("quota"), std::string::npos);
+    ASSERT_TRUE(keeper.engine->purge({"acme"}));
+    world_.settle(keeper);
+    EXPECT_EQ(troubles_of(keeper).find("quota"), std::string::npos);
+}
+
+TEST_F(Losses, AKeeperSaysWhatItNoLongerServes) {
+    World::Node &keeper = start_keeper("acme/a"), &publisher = start();
+    publish(publisher, {"one"});
+    retire(publisher);
+    for (const std::string pattern : {"acme/**", "acme/b"}) {
+        EXPECT_EQ(troubles_of(keeper), "");
+        keeper.config.keep = {pattern};
+        restart(keeper);
+    }
+    EXPECT_NE(troubles_of(keeper).find("has kept 'acme/**'"), std::string::npos);
 }
 
 }  // namespace

@@ -124,8 +124,8 @@ base::Result<Publisher::OwnLog*> Publisher::admit(std::string_view topic, const 
     const auto found = own_log(wire::tenant_of(topic));
     if (!found) return found;
     OwnLog& own = **found;
-    if (const auto room = store_.has_room(*own.log, own.batch.bytes() + bytes + kBatchOverheadMax); !room)
-        return tl::unexpected(room.error());
+    const auto room = store_.has_room(*own.log, own.batch.bytes() + bytes + kBatchOverheadMax);
+    if (!room && !original_of(own, id_in(headers))) return tl::unexpected(room.error());
     if (own.log->unwritten_bytes >= kUnwrittenBytesMax || own.for_disk.size() >= kAwaitedMax)
         own.owes_room = true;
     else if (copies > 0 && own.for_copies.size() >= kAwaitedMax)
@@ -143,10 +143,10 @@ void Publisher::begin_epoch(OwnLog& own) {
     own.log->highest_epoch = own.epoch = by_clock > last ? by_clock : last + 1 + rng_.below(std::uint64_t{1} << 32U);
 }
 
-// An original does not count if it was lost to damage, or was dropped before it had its copies.
+// An original does not count if it was lost to damage, was purged, or was dropped before it had its copies.
 std::optional<wire::Position> Publisher::original_of(OwnLog& own, std::string_view id) {
     const auto position = id.empty() ? std::nullopt : own.ids.find(id, state_.now_ms());
-    if (position && *position < own.dropped_until) return std::nullopt;
+    if (position && *position < std::max(own.dropped_until, own.log->purge_until)) return std::nullopt;
     if (!position || *position < own.log->floor || *position >= own.log->end) return position;
     const Extent* extent = own.log->extent_after(*position);
     return extent != nullptr && extent->from <= *position ? position : std::nullopt;

@@ -68,9 +68,9 @@ void Sources::set(const HolderInfo& holder) {
     source.info = info;
     if (source.keeps()) keepers_.insert(info.id);
     if (is_new) {
+        if (source.is_gone) source.answer_by.reset();
         lose(source);
         source.is_gone = source.is_given_up = false;
-        source.answer_by.reset();
         source.retry_at = {};
         source.backoff = kRetryMin;
     }
@@ -216,6 +216,7 @@ bool Sources::check_timers(Source& source) {
     if (source.answer_by && has_come(*source.answer_by)) {
         source.answer_by.reset();
         source.is_given_up = true;
+        source.excused = survey_;
         fail(source, source.error.empty() ? "it does not answer" : source.error);
     }
     if (!source.forget_at || !has_come(*source.forget_at)) return true;

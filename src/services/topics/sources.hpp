@@ -10,7 +10,8 @@
 //  3. A subscriber does not need the publishers that a keeper follows. It only *audits* them, to notice a keeper that
 //     withholds the newest events: kAuditBurst at first, then one every kAuditEvery, and only if their logs have
 //     changed.
-//  4. A source that has not answered for kAnswerPatience is not waited for. It is dialled again with backoff.
+//  4. A source that has not answered for kAnswerPatience is not waited for. It is dialled again with backoff. A restart
+//     does not extend that time, or a keeper that restarts all the time would hold up every survey.
 //  5. What a source has listed is remembered for kReturnPatience after it was lost, so that a holder that restarts
 //     causes no gap.
 //
@@ -42,7 +43,7 @@ inline constexpr base::Duration kReturnPatience = std::chrono::minutes(5);   // 
 // One log, as one source has listed it.
 struct Holding {
     std::vector<wire::Span> spans{};
-    wire::Position end{};
+    wire::Position end{}, branch_end{};
     wire::CopyState state = wire::CopyState::idle;
     bool is_partial = false;
     std::uint64_t revision = 0;
@@ -77,6 +78,7 @@ struct Source {
     bool is_audit = false;
     bool is_given_up = false;
     std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
+    std::uint64_t excused = 0;                        // The last survey before it was given up.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
     base::Duration backoff = kRetryMin, shunned_for{};

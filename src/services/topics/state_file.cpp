@@ -27,6 +27,7 @@ StateFile::Spans StateFile::load(std::optional<base::ByteView> content, std::spa
         state_.keepers.insert(saved->keepers.begin(), saved->keepers.end());
         while (state_.keepers.size() > wire::kKnownKeepersMax)
             state_.keepers.erase(state_.keepers.begin());
+        state_.keep = saved->keep;
         state_.first_ms = saved->first_ms;
         state_.running_ms = saved->running_ms;
         const std::uint64_t latest = saved->running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
@@ -59,6 +60,11 @@ bool StateFile::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& 
     return true;
 }
 
+wire::Patterns StateFile::replace_keep(const wire::Patterns& keep) {
+    if (has_file_ && state_.keep != keep) save_soon();
+    return std::exchange(state_.keep, keep);
+}
+
 void StateFile::keep_time() {
     if (!has_file_ && !write_ && !save_at_) save();
     if (!save_at_) save_at_ = port_.now() + kClockSavedEvery;
@@ -71,7 +77,9 @@ void StateFile::save() {
     wire::EventState present = state_;
     present.running_ms = now_ms();
     present.logs = spans_();
-    write_ = submit_({.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = wire::encode(present)});
+    DiskOp op{.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = wire::encode(present)};
+    written_bytes_ = op.data.size();
+    write_ = submit_(std::move(op));
 }
 
 bool StateFile::on_disk(const DiskResult& result) {
@@ -85,6 +93,7 @@ bool StateFile::on_disk(const DiskResult& result) {
     }
     has_file_ = true;
     submit_({.kind = DiskOp::Kind::rename, .path = std::string(kNewStateFile), .to = std::string(kStateFile)});
+    submit_({.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = base::Bytes(written_bytes_)});
     if (is_outdated_) save();
     return true;
 }

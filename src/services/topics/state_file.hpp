@@ -1,7 +1,7 @@
 #pragma once
 
-// What the event streams of a node remember beside their logs: its running clock, the keepers that it knows, and how
-// much it had.
+// What the event streams of a node remember beside their logs: its running clock, the keepers that it knows, what it
+// kept, and how much it had.
 //
 // Rules
 //  1. The *running clock* advances only while the node runs, so no wall clock can make an event seem older than it is.
@@ -11,6 +11,7 @@
 //     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
 //  4. The names of the files are the only index, so one that is deleted from either end of a log would leave no trace.
 //     Each save therefore notes where the logs begin and end, with about 60 bytes for each.
+//  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
 
 #include <chrono>
 #include <cstdint>
@@ -48,6 +49,9 @@ public:
     // Without tenants it is forgotten. False: nothing has changed.
     bool set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
 
+    // Returns the patterns that this node kept when it ran last.
+    [[nodiscard]] wire::Patterns replace_keep(const wire::Patterns& keep);
+
     // The node holds events, so the clock is to be saved in time.
     void keep_time();
     void save();
@@ -64,7 +68,8 @@ private:
     base::TimePoint loaded_at_;
     bool is_loaded_ = false, has_file_ = false, has_failed_ = false;
     std::optional<std::uint64_t> write_;  // Under way.
-    bool is_outdated_ = false;            // By a change since that write began.
+    std::size_t written_bytes_ = 0;
+    bool is_outdated_ = false;  // By a change since that write began.
     std::optional<base::TimePoint> save_at_;
 };
 

@@ -180,8 +180,10 @@ void Store::write(Log& log) {
 void Store::on_written(Log& log, const DiskResult& result) {
     const std::size_t batches = std::exchange(log.writing, 0);
     Segment& segment = log.segments.at(log.tail.front().segment);
-    if (result.error && result.error->code == base::ErrorCode::not_found && segment.written > 0)
+    if (result.error && result.error->code == base::ErrorCode::not_found && segment.written > 0) {
+        to_write_.insert(log.id);  // Also if this write has repeated one that failed.
         return write_elsewhere(log);
+    }
     if (log.error.has_value() != result.error.has_value())
         port_.report(LogTrouble{text_of(log.id), result.error ? result.error->message : ""});
     log.error = result.error;

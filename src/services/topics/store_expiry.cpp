@@ -71,7 +71,8 @@ bool Store::can_expire(const Log& log) {
 
 // The tombstone comes first, so that a crash does not make the log forget its end.
 void Store::expire_to(Log& log, wire::Position floor) {
-    const wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
+    wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
+    tombstone.branch_end = log.branch_end(floor);
     if (log.tombstone)
         submit(Purpose::tombstone, {.kind = DiskOp::Kind::rename, .to = wire::segment_path(log.id, tombstone)}, log,
                *log.tombstone);

@@ -86,10 +86,13 @@ void Store::load_next() {
 StateFile::Spans Store::written_spans() const {
     StateFile::Spans spans;
     for (const auto& [id, log] : logs_) {
-        if (log.extents.empty()) continue;
-        wire::Span span{log.extents.front().from, log.tail.empty() ? log.end : wire::Position()};
+        wire::Span span{log.extents.empty() ? log.end : log.extents.front().from, log.end};
+        if (!log.tail.empty()) span.to = {};
         for (const auto& [serial, segment] : log.segments)
             if (segment.written > 0) span.to = std::max(span.to, segment.written_end());
+        // An own log keeps its end also when all its files have gone.
+        const wire::Position end = log.tail.empty() ? log.end : log.tail.front().run.previous_end();
+        if (id.publisher == self_ && span.to <= span.from && end.offset > log.floor.offset) span = {log.floor, end};
         if (span.from < span.to && spans.size() < wire::kSavedLogsMax) spans.emplace_hint(spans.end(), id, span);
     }
     return spans;

@@ -229,6 +229,7 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     }
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
+    holding.branch_end = listed.branch_end;
     holding.state = listed.state;
     holding.is_partial = listed.is_partial || cover == Cover::part;
     source.has_partial = source.has_partial || holding.is_partial;
@@ -248,21 +249,23 @@ void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
     if (has_appeared && has_unread(source)) owes_caught_up_ = true;
 }
 
-// Only the ends of its spans and of the batches that it has sent are known to be in the publisher's own chain.
+// Known to be in the publisher's own chain are the ends of its spans, what precedes these in their epochs, and the
+// batches that it has sent.
 wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& publisher) const {
     const auto cursor = cursor_.logs.find(log);
     wire::Position until = publisher.confirmed;
     if (cursor == cursor_.logs.end()) return until;
+    const wire::RunSet& done = cursor->second.done;
     for (const wire::Span& span : publisher.spans) {
         const wire::Position from = std::max(span.from, until);
         if (span.to <= until) continue;
-        if (cursor->second.done.has_chain(from, span.to)) {
+        if (done.has_chain(from, span.to)) {
             until = span.to;
             continue;
         }
-        const bool is_partly =
-            from < publisher.sent && publisher.sent < span.to && cursor->second.done.has_chain(from, publisher.sent);
-        return is_partly ? publisher.sent : until;
+        for (const wire::Position end : {publisher.sent, done.end().epoch == span.to.epoch ? done.end() : until})
+            if (std::max(from, until) < end && end < span.to && done.has_chain(from, end)) until = end;
+        break;
     }
     return until;
 }

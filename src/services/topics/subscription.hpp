@@ -16,7 +16,7 @@
 //  4. Before a hole is passed, all sources of the log are surveyed, and none of them may have any of it. Before an
 //     epoch is left, the keepers are: they may have a tail that the publisher has lost.
 //  5. Events that turn up after that come late, out of order. If a restore marker follows a position within a coarse
-//     run, the cursor cannot tell what it has read before it, and reads all of that again.
+//     run, and not in its last epoch, the cursor cannot tell what it has read before it, and reads all of that again.
 //  6. The subscription has caught up when it has read all that its sources listed. That is reported once, and again
 //     after a source has appeared with more. A keeper that is known to be away counts as unreachable.
 //  7. Of the logs that nobody lists, a cursor remembers about kDormantLogsMax, those that were listed last. One that it
@@ -215,6 +215,7 @@ private:
     [[nodiscard]] int rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival) const;
     void check_stall(Track& track, const std::vector<Offer>& offers);
     void report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void report_lost_branch(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     // Rule 4.
     [[nodiscard]] bool may_pass(const wire::LogId& log, Track& track, wire::Position target,
                                 Sources::Thorough thorough);

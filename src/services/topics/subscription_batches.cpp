@@ -84,8 +84,8 @@ void Subscription::take_batch(Source& source, const wire::Batch& batch, base::By
     if (!ticket) unusable = GapReason::denied;
     if (wire::omits(batch, patterns_)) unusable = GapReason::missing;
     const wire::Run* before = cursor.done.before(batch.previous_end());
-    const bool reopens =
-        batch.is_restore_marker() && before != nullptr && before->is_coarse() && before->to != batch.previous_end();
+    const bool reopens = batch.is_restore_marker() && before != nullptr && before->is_coarse() &&
+                         before->to.epoch != batch.previous_epoch;
     if (unusable) source.logs[log].lack({batch.first, batch.end()});
     if (!reopens && !pass_to(batch, unusable)) return stop(tracks_.at(log));
     if (unusable) return;
@@ -196,8 +196,7 @@ void Subscription::on_end(Source& source, const wire::LogId& log, wire::Position
     if (!source.logs.contains(log) || reading.is_seeking) return;
     Holding& holding = source.logs.at(log);
     holding.end = end;
-    std::erase_if(holding.spans, [&](const wire::Span& span) { return span.from >= end; });
-    if (!holding.spans.empty()) holding.spans.back().to = std::min(holding.spans.back().to, end);
+    cut(holding.spans, end);
     holding.lack({reading.span.from, std::min(end, reading.span.to)});
 }
 

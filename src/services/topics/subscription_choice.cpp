@@ -214,6 +214,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
         track.blocked_at.reset();
     track.is_behind = least || track.blocked_at;
     if (!track.is_behind) report_lost_end(log, track, sources);
+    if (!track.is_behind && role_ == wire::ReaderRole::subscriber) report_lost_branch(log, track, sources);
     if (all.empty() || all.front().rank == kUnfit || track.blocked_at) {
         track.stall_at.reset();
         return end_read(track);
@@ -238,11 +239,32 @@ void Subscription::report_lost_end(const wire::LogId& log, Track& track, const s
     if (!track.is_behind) report_lost(log, {cursor.done.end(), end});
 }
 
+// A holder's word counts only between events that were read. A hole before the events of a batch has been reported.
+void Subscription::report_lost_branch(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    for (Source* source : sources) {
+        const Holding* holding = holding_of(*source, log);
+        const wire::Position end = holding != nullptr && source->is_listed ? holding->branch_end : wire::Position();
+        if (end <= cursor.branch_end || end >= cursor.done.end() || end.offset == 0 || cursor.done.reaches(end))
+            continue;
+        const wire::Span hole = cursor.done.hole_at({end.epoch, end.offset - 1});
+        const auto is_later_in_hole = [&](wire::Position missing) { return end <= missing && missing <= hole.to; };
+        if (std::ranges::any_of(cursor.done.missing_ends(), is_later_in_hole)) continue;
+        track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
+        if (track.is_behind) return;
+        if (!cursor_.is_new && hole.from != wire::Position()) {
+            ++counters_.gaps;
+            sink_.take(Gap{log, {hole.from, end}, GapReason::expired}, cursor);
+        }
+        cursor.branch_end = end;
+    }
+}
+
 bool Subscription::is_surveyed(const wire::LogId& log, const Track& track) {
     bool has_all = !search_until_ || track.thorough == Sources::Thorough::no;
     for (Source* source : sources_.of(log.publisher)) {
         const bool is_sending = track.reading && track.reading->source == source->info.id;
-        if (source->has_answered(track.survey) || is_sending) continue;
+        if (source->has_answered(track.survey) || source->excused >= track.survey || is_sending) continue;
         if (track.thorough == Sources::Thorough::no) {
             if (source->info.id == log.publisher || (!source->is_listed && port_.now() >= track.survey_ends)) continue;
             if (port_.now() < track.survey_ends) stall_at_ = base::earliest(stall_at_, track.survey_ends);
@@ -341,10 +363,15 @@ std::vector<Awaited> Subscription::awaited() const {
 }
 
 std::uint64_t Subscription::lag() const {
+    std::map<wire::LogId, std::uint64_t> lags;
+    for (const auto& [id, source] : sources_.all())
+        for (const auto& [log, holding] : source.logs)
+            if (const auto cursor = cursor_.logs.find(log);
+                cursor != cursor_.logs.end() && !holding.is_partial && next_of(log, holding))
+                lags[log] = std::max(lags[log], cursor->second.done.count_lacking(holding.spans));
     std::uint64_t events = 0;
-    for (const auto& [id, track] : tracks_)
-        if (const auto cursor = cursor_.logs.find(id); cursor != cursor_.logs.end())
-            events += track.target.offset - std::min(track.target.offset, cursor->second.done.end().offset);
+    for (const auto& [log, lag] : lags)
+        events += lag;
     return events;
 }
 

@@ -31,6 +31,7 @@ interface Log {
     role: string;
     first: number;
     end: number;
+    events: number;
     bytes: number;
     missing: number;
     under_copied: number;
@@ -79,6 +80,7 @@ const HOLDERS: Column<Holder>[] = [
   texts('holder', 'Held by', (row) => (row.role === 'keeper' ? `keeper ${row.name}` : 'itself')),
   numbers('first', 'First', (row) => row.first, String),
   numbers('end', 'End', (row) => row.end, String),
+  numbers('events', 'Events', (row) => row.events, String),
   numbers('bytes', 'Size', (row) => row.bytes, bytes),
   texts('risk', 'At risk', riskOf),
 ];
