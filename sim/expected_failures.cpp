@@ -9,13 +9,20 @@ namespace grapevine::sim {
 namespace {
 
 constexpr ExpectedFailure kExpectedFailures[] = {
-    {"an-issuer-whose-clock-was-ahead-is-shut-out", ": wrong_clock ahead", "of calm, node .* does not know node"},
+    {"an-issuer-whose-clock-was-ahead-is-shut-out", ": wrong_clock ahead",
+     "of calm, node .* does not know node|ended refused in the calm"},
     {"a-clock-that-was-ahead-forgets-a-removal", ": wrong_clock ahead", "which was removed"},
     {"a-ticket-counts-as-expired-after-the-clock-is-right", ": wrong_clock ahead", "still reports ticket_expired"},
     {"an-expired-ticket-is-called-a-lie", ": wrong_clock |: away ", "a liar: not_admitted"},
     {"a-damaged-ticket-keeps-a-node-from-starting", ": damage_state ticket ", "does not start: own ticket"},
     {"a-damaged-file-of-admission-is-not-repaired", ": damage_state ",
      "admission_file: .* is damaged|no token can be made: issuer certificate"},
+    {"a-node-that-was-away-is-not-renewed", ": away ", "still reports ticket_expired"},
+    {"a-refusal-stays-in-health-after-a-removal", ": remove ", "still reports not_admitted"},
+    {"a-removal-is-called-a-lie", ": remove ", "a liar: not_admitted"},
+    {"removed-members-do-not-come-to-rest", ": remove ", "do not come to rest"},
+    {"a-node-that-booted-with-its-clock-behind-stays-outside", ": wrong_clock behind .* at boot",
+     "of calm, node .* does not know node"},
 };
 
 bool has_match(const std::string& text, std::string_view pattern) {

@@ -60,7 +60,7 @@ void print_failure(const WorkloadOptions& options, const WorkloadReport& report,
     }
     out << "seed " << options.seed << " FAILED\n";
     for (const std::string& finding : again.findings.empty() ? report.findings : again.findings)
-        out << "  " << base::printable(finding) << "\n";
+        out << "  " << base::printable(finding, finding.size()) << "\n";
     out << "  it needs " << again.done.size() << " of " << report.done.size() << " operations:\n";
     for (const std::string& line : again.done)
         out << "    " << line << "\n";

@@ -10,13 +10,20 @@ namespace {
 using namespace std::chrono_literals;
 namespace topics = services::topics;
 
-constexpr base::Duration kEventMax = 15s + topics::kAnswerPatience + topics::kShunFor;  // For a false keeper.
+constexpr base::Duration kEventMax =
+    15s + topics::kAnswerPatience + topics::kShunFor + topics::kAuditEvery;  // For a false keeper.
+
+// Every third event has an id.
+wire::EventHeaders headers_of(std::uint64_t content) {
+    if (content % 3 != 0) return {};
+    return {{std::string(wire::kEventIdHeader), std::to_string(content)}};
+}
 
 }  // namespace
 
 base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t size, std::uint32_t copies) {
     const std::uint64_t content = new_content();
-    auto position = owner_.services(node).topics.publish("test/any", {}, pattern_bytes(content, size),
+    auto position = owner_.services(node).topics.publish("test/any", headers_of(content), pattern_bytes(content, size),
                                                          topics::AckRequest{content, copies}, now());
     if (!position) return position;
     const EventId id{world_.id(node), *position};
@@ -29,8 +36,7 @@ base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t siz
 void Workload::begin_reading(std::size_t node, const wire::ReadStart& from) {
     services::Topics& service = owner_.services(node).topics;
     if (const auto before = std::exchange(app(node).subscription, {})) service.unsubscribe(*before, now());
-    EventReader& reader = members_[node].reader.emplace(EventReader{{"test/**", from}});
-    if (from != wire::ReadStart()) reader.since = now();
+    members_[node].reader.emplace(EventReader{{"test/**", from}});
     resume_reading(node);
 }
 
@@ -38,6 +44,7 @@ void Workload::resume_reading(std::size_t node) {
     auto& reader = members_[node].reader;
     if (!reader || app(node).subscription) return;
     const auto id = owner_.services(node).topics.subscribe(reader->cursor, wire::ReaderRole::subscriber, now());
+    if (id && reader->cursor.start != wire::ReadStart()) reader->since = now();
     if (id) app(node).subscription = *id;
     if (id) store_cursor(node);
     reader->refusal = id ? "" : id.error().message;
@@ -83,9 +90,11 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
     if (!reader.got.insert(known->first).second && !has_forked) judge_.find(who + " comes twice");
     const wire::Position last = std::exchange(reader.last[publisher], event.position);
     const bool skips = last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
-    // Positions do not tell: a log that has lost an unacknowledged end may go on in a lower epoch.
+    // Positions do not tell: a log that has lost an unacknowledged end may go on in a lower epoch, and a keeper may
+    // have that end.
     const auto before = published_.find({publisher, last});
-    const bool is_late = before != published_.end() && known->second.content <= before->second.content;
+    const bool is_late =
+        before != published_.end() && known->second.is_acknowledged && known->second.content <= before->second.content;
     if ((is_late || skips) && !has_forked && !reader.gaps.contains(publisher))
         judge_.find(who + " is not the next one");
     if (event.content.payload.size() != known->second.size || !is_pattern(known->second.content, event.content.payload))
@@ -147,7 +156,7 @@ void Workload::check_nothing_deleted() {
 bool Workload::has_other_keeper(std::size_t node) const {
     for (std::size_t other = 0; other < size(); ++other)
         if (other != node && is_member(other) && members_[other].is_keeper &&
-            members_[other].mesh == members_[node].mesh)
+            world_.process(node).stack.node().is_member(world_.id(other)))
             return true;
     return false;
 }
@@ -156,8 +165,9 @@ bool Workload::has_other_keeper(std::size_t node) const {
 void Workload::check_handed_over(std::size_t node) {
     const topics::Engine& engine = owner_.services(node).topics.engine();
     const auto is_unsound = [](const Member& one) { return one.lies || one.has_lost_data || one.was_cloned; };
-    if (!engine.hand_over().result() || engine.state().keepers().empty() || members_[node].is_keeper ||
-        std::ranges::any_of(members_, is_unsound))
+    const auto keeps_test = [](const auto& entry) { return entry.second.keeps.may_contain("test"); };
+    if (!engine.hand_over().result() || std::ranges::none_of(engine.state().keepers(), keeps_test) ||
+        members_[node].is_keeper || std::ranges::any_of(members_, is_unsound))
         return;
     std::set<EventId> copied;
     for (std::size_t other = 0; other < size(); ++other)
@@ -166,6 +176,24 @@ void Workload::check_handed_over(std::size_t node) {
         if (event.node == node && event.is_acknowledged && !copied.contains(id))
             return judge_.find(to_text(life(node)) + " has left without an error, and no keeper has its event " +
                                std::to_string(id.second.offset));
+}
+
+// Whatever restarts and full disks came between.
+void Workload::check_retries() {
+    for (const auto& [id, event] : published_) {
+        const Member& author = members_[event.node];
+        if (!event.is_acknowledged || headers_of(event.content).empty() || !is_member(event.node) ||
+            world_.id(event.node) != id.first || author.has_lost_data || author.was_cloned || author.lies ||
+            now() - event.at >= topics::kIdWindow)
+            continue;
+        const auto again = owner_.services(event.node)
+                               .topics.publish("test/any", headers_of(event.content),
+                                               pattern_bytes(event.content, event.size), std::nullopt, now());
+        world_.turn(event.node);
+        if (again != id.second)
+            return judge_.find(to_text(life(event.node)) + " does not know the id of its event " +
+                               std::to_string(id.second.offset));
+    }
 }
 
 void Workload::check_events() {
@@ -185,6 +213,7 @@ void Workload::check_events() {
         if (!run_until([&] { return open.lower_bound(first_token) == open.end(); }, kEventMax))
             return judge_.find(to_text(life(node)) + ": an event is not acknowledged in the calm");
     }
+    check_retries();
     await_readers(readers, "in the calm");
     if (judge_.findings().empty()) check_nothing_deleted();
 }

@@ -97,8 +97,10 @@ void Workload::check_health() {
                     return to_text(life(node)) + " still reports " + std::string(name(issue.code)) + ": " + issue.text;
         return "";
     };
-    if (besiegers_.empty() && !run_until([&] { return false_issue().empty(); }, 15min))
-        judge_.find("in the calm, " + false_issue());
+    if (!besiegers_.empty() || run_until([&] { return false_issue().empty(); }, 15min)) return;
+    const std::string issue = false_issue();
+    check_service();  // If members refuse each other, that is the cause, and is found first.
+    judge_.find("in the calm, " + issue);
 }
 
 }  // namespace grapevine::sim

@@ -200,6 +200,7 @@ private:
     [[nodiscard]] std::set<EventId> events_held(const std::string& mesh);
     [[nodiscard]] std::string missed_by(std::size_t node, const std::set<EventId>& held);
     void await_readers(const std::vector<std::size_t>& nodes, const std::string& when);
+    void check_retries();
     void check_nothing_deleted();
     void check_handed_over(std::size_t node);
     [[nodiscard]] bool has_other_keeper(std::size_t node) const;
