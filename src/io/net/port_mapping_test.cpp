@@ -70,8 +70,9 @@ TEST_F(PortMappingTest, ARouterThatRestartsIsAskedAtOnce) {
         node.expect_mapped_by("pcp");
         home.stop_router();
         ASSERT_TRUE(home.on_router("nft flush chain inet filter prerouting_miniupnpd"));
-        // Its epoch must not go on as if nothing had happened: that takes it more than 2 s.
-        const base::TimePoint later = node.runtime.now() + milliseconds(3500);
+        // Its epoch must not go on as if nothing had happened: that takes it more than 2 s. It counts whole seconds,
+        // and may have reached 1 by its announcement.
+        const base::TimePoint later = node.runtime.now() + milliseconds(5500);
         run_until(node.runtime, [&] { return node.runtime.now() > later; });
         home.start_router(Speaks::all);
         EXPECT_TRUE(run_until(node.runtime, [&] { return home.is_forwarded(kPort); }));
