@@ -27,7 +27,8 @@ void GossipLinks::choose_current(Peer& peer, quic::ConnectionRef fresh, base::Ti
     retire(*peer.current == fresh ? *previous : fresh, Retirement::superseded, now);
     if (peer.connections.size() <= kLinkConnectionsMax || !is_neighbor) return;
     const auto oldest = std::ranges::find_if(peer.connections, [&](quic::ConnectionRef other) {
-        return other != fresh && find_link(other)->retirement != Retirement::none;
+        const Link* draining = other != fresh ? find_link(other) : nullptr;
+        return draining != nullptr && draining->retirement != Retirement::none;
     });
     if (oldest != peer.connections.end()) close(*oldest, "superseded", now);
 }
