@@ -82,7 +82,7 @@ base::Status write_log_file(const fs::path& root, const DiskOp& op) {
     const fs::path path = root / op.path;
     const bool is_new = op.at == 0;
     if (auto made = is_new ? make_log_folders(root, op.path) : base::Status(); !made) return made;
-    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT | O_TRUNC : 0), 0600));
+    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
     const off_t size = file.valid() ? ::lseek(file.get(), 0, SEEK_END) : -1;
     if (size < 0) return log_file_error(path, "open");
     if (std::cmp_less(size, op.at))
@@ -91,6 +91,10 @@ base::Status write_log_file(const fs::path& root, const DiskOp& op) {
         return log_file_error(path, "seek");
     if (const int error = write_fully(file.get(), base::as_text(op.data)); error != 0)
         return log_file_error(path, "write", error);
+    // Only now, because a full disk might give the file's blocks to somebody else.
+    if (is_new && std::cmp_greater(size, op.data.size()) &&
+        ::ftruncate(file.get(), static_cast<off_t>(op.data.size())) != 0)
+        return log_file_error(path, "truncate");
     if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
     return is_new ? sync_log_folders(root, op.path) : base::Status();
 }
