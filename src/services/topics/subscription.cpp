@@ -82,10 +82,10 @@ void Subscription::on_closed(LinkId link, const LinkEnd& end) {
 }
 
 // Another mesh may refuse a keeper for ever, and nobody waits for that.
-void Subscription::complain(Source& source, const std::string& text) {
+void Subscription::complain(Source& source, const std::string& text, base::Duration shun) {
     if (source.error != text) sink_.take(Complaint{source.info.id, text});
     const bool backs_off = source.error == text && role_ == wire::ReaderRole::keeper && source.info.is_remote;
-    source.shunned_for = backs_off ? std::clamp(2 * source.shunned_for, kShunFor, kShunMax) : kShunFor;
+    source.shunned_for = backs_off ? std::clamp(2 * source.shunned_for, shun, kShunMax) : shun;
     sources_.fail(source, text, source.shunned_for);
 }
 

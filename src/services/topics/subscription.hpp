@@ -7,7 +7,8 @@
 // Rules
 //  1. A holder is believed only as far as its grants go: for its own log if it may publish there, and for others if it
 //     may keep them. A batch from anybody but its publisher is verified, and so is each that a keeper stores. It needs
-//     a ticket that grants its topics. A source that sends a false one is shunned for kShunFor.
+//     a ticket that grants its topics. A source that breaks a rule is shunned for kShunFor. One that has forged a
+//     batch will do so again, and each try wastes all else that it has sent, so it is shunned for kShunMax.
 //  2. A log is read from the source that has the first event that is not done, or will get it. A subscriber prefers a
 //     keeper, so that a publisher sends each event once. A keeper prefers the publisher. One that keeps only
 //     some of the topics is read while the publisher is away, up to the first batch of which it lacks something.
@@ -179,7 +180,7 @@ private:
     [[nodiscard]] Cover cover_of(const Source& source, const wire::LogId& log);
     [[nodiscard]] bool make_track_room(const Source& source, const wire::LogId& log);
     [[nodiscard]] wire::Position whole_until(const wire::LogId& log, const Holding& publisher) const;
-    void complain(Source& source, const std::string& text);
+    void complain(Source& source, const std::string& text, base::Duration shun = kShunFor);
     [[nodiscard]] bool make_cursor_room();
     void forget_dormant(std::size_t keep);
 

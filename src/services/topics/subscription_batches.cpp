@@ -55,7 +55,8 @@ void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes&
     const bool needs_proof = source.info.id != log.publisher || role_ == wire::ReaderRole::keeper;
     if (!batch || (needs_proof && source.info.id != self_ && !wire::is_authentic(*batch))) {
         ++counters_.forged;
-        return complain(source, "it has sent a batch of log " + text_of(log) + " that its publisher has not signed");
+        return complain(source, "it has sent a batch of log " + text_of(log) + " that its publisher has not signed",
+                        kShunMax);
     }
     if (source.info.id != self_) counters_.bytes_received += bytes.size();
     Track& track = tracks_.at(log);
