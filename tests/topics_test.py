@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -367,6 +368,27 @@ def tickets_grant_by_pattern(home):
             assert (code, out) == (5, ""), (words, code, out, err)
 
 
+def the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe(home):
+    with Nodes(home) as nodes:
+        reader = nodes.start("reader")
+        keeper, writer = nodes.start("keeper", "--keep", "acme/**"), nodes.start("writer")
+        pub(writer, "acme/a", lines(0, 10), "--copies", 1)
+        assert (writer.end(), keeper.end()) == (0, 0)
+
+        def read():
+            return reader.run("sub", "acme/**", "--from", "start", "--until-caught-up")
+        for words in ("--keep", "other/**"), ():
+            keeper = nodes.start("keeper", *words)
+            cli.wait_until(lambda: read()[:2] == (0, lines(0, 10)), 30, "it serves them", look_ms=200)
+            assert keeper.end() == 0
+        shutil.rmtree(keeper.folder / "events")
+        keeper = nodes.start("keeper", "--keep", "acme/**")
+        cli.wait_until(lambda: "up to 10 are gone: missing" in read()[2], 30, "a gap", look_ms=200)
+        assert read()[0] == 3 and "events_at_risk" in keeper.run("health", "--json")[1]
+        assert keeper.run("purge", "acme")[0] == 0
+        assert read()[:2] == (0, "")
+
+
 def up_has_a_stream_and_each_event_is_a_trace(home):
     with cli.Program(home, "up", "--events", 20, "--console", "127.0.0.1:0", "--json") as up:
         reader = next(row["name"] for row in json.loads(up.line(60))["nodes"] if row["mesh"] == "mesh2")
@@ -389,6 +411,7 @@ if __name__ == "__main__":
              a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone,
              a_torn_tail_is_ignored_and_said, damage_is_a_gap_unless_a_keeper_has_the_events, what_has_expired_is_a_gap_only_for_a_cursor,
              three_keepers_heal_each_other, a_keeper_that_is_away_is_awaited_until_it_is_purged,
+             the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe,
              a_retry_with_an_id_is_taken_once_and_a_purge_deletes, a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes,
              an_export_that_is_interrupted_does_not_succeed, a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
              the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,

@@ -35,7 +35,7 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
 // The directory may be one in which others write, too.
 bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
-    return std::ranges::count(services::kStores, name) > 0 ||
+    return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
            std::ranges::count(
                std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},
                name) > 0;

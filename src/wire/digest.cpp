@@ -91,6 +91,7 @@ void write(Writer& out, const Digest& digest) {
     fields.present().varint(digest.holdings.publishes.bits);
     out.varint(digest.holdings.keeps.bits);
     out.varint(digest.holdings.elsewhere);
+    out.varint(digest.holdings.retired.bits);
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -166,7 +167,8 @@ Digest read_digest(Reader& in, Check& check) {
     for (std::string& service : digest.services)
         service = read_name(in, "service", check);
     if (!check_services(digest.services)) in.fail("services", "are too many");
-    if (in.has_trailing("holdings")) digest.holdings = {{in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere")};
+    if (in.has_trailing("holdings"))
+        digest.holdings = {{in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}};
     return digest;
 }
 

@@ -259,7 +259,7 @@ TEST(Digest, TheLargestFitsAGossipMessage) {
     digest.ticket = base::Bytes(kAdmissionTicketMax, 7);
     digest.release = Release{{~0U, ~0U, ~0U}};
     digest.services.assign(kDigestServiceBytesMax / 2, "s");
-    digest.holdings = {{~std::uint64_t{0}}, {~std::uint64_t{0}}, ~0U};
+    digest.holdings = {{~std::uint64_t{0}}, {~std::uint64_t{0}}, ~0U, {~std::uint64_t{0}}};
     const SignedMessage signed_message = sign(key_of(1), digest);
     EXPECT_LE(signed_message.envelope.size(), kSignedMessageMax);
     EXPECT_EQ(open_signed_message(signed_message.envelope)->claim, signed_message.claim);

@@ -49,6 +49,20 @@ ScannedRecord skip_damage(base::ByteView data) {
     return {ScannedRecord::Kind::damaged, std::min(next, data.size() - unsure)};
 }
 
+void write_kept_patterns(Writer& out, const Patterns& patterns) {
+    out.varint(patterns.size());
+    for (const std::string& pattern : patterns)
+        out.text(pattern);
+}
+
+Patterns read_kept_patterns(Reader& in) {
+    Patterns patterns;
+    for (std::size_t left = in.count("patterns", kPatternsMax); left > 0 && in.ok(); --left)
+        if (!check_pattern(patterns.emplace_back(base::as_text(in.bytes("pattern", kTopicBytesMax)))))
+            in.fail("pattern", "is not valid");
+    return patterns;
+}
+
 }  // namespace
 
 std::string segment_path(const LogId& log, const SegmentName& name) {
@@ -126,14 +140,15 @@ base::Bytes encode(const EventState& state) {
         body.boolean(keeper.is_remote);
     }
     body.varint(state.logs.size());
-    for (const auto& [log, span] : state.logs) {
+    for (const auto& [log, inventory] : state.logs) {
         write(body, log);
-        write(body, span.from);
-        write(body, span.to);
+        write(body, inventory.span.from);
+        write(body, inventory.span.to);
+        body.varint(inventory.newest_ms);
     }
-    body.varint(state.keep.size());
-    for (const std::string& pattern : state.keep)
-        body.text(pattern);
+    write_kept_patterns(body, state.keep);
+    write_kept_patterns(body, state.retired);
+    body.varint(state.retired_ms);
     return with_checksum(body.take());
 }
 
@@ -148,13 +163,13 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
         state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote")};
     }
     for (std::size_t left = in.count("logs", kSavedLogsMax); left > 0 && in.ok(); --left) {
-        Span& span = state.logs[read_log_id(in)];
-        span = {read_position(in), read_position(in)};
-        if (span.to < span.from || span.to >= kBeyondAll) in.fail("log", "has no valid end");
+        LogInventory& inventory = state.logs[read_log_id(in)];
+        inventory = {{read_position(in), read_position(in)}, in.u64("stored")};
+        if (inventory.empty() || inventory.span.to >= kBeyondAll) in.fail("log", "has no valid end");
     }
-    for (std::size_t left = in.count("patterns", kPatternsMax); left > 0 && in.ok(); --left)
-        if (!check_pattern(state.keep.emplace_back(base::as_text(in.bytes("pattern", kTopicBytesMax)))))
-            in.fail("pattern", "is not valid");
+    state.keep = read_kept_patterns(in);
+    state.retired = read_kept_patterns(in);
+    state.retired_ms = in.u64("retired at");
     return in.finish(std::move(state));
 }
 

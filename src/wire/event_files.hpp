@@ -14,10 +14,10 @@
 //   SERIAL-EPOCH-END-STORED-BRANCH-END.expired                an empty file: all before this position has expired
 //
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
-// "state" keeps that clock, the keepers that the node knows, how much it had of each log, and what it kept:
+// "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
 //   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
-//   list of (log, first position, end) · list of patterns
+//   list of (log, first position, end, stored u64) · list of patterns · list of retired patterns · retired at u64
 
 #include <cstddef>
 #include <cstdint>
@@ -81,11 +81,21 @@ struct KnownKeeper {
     bool is_remote = false;  // It is in another mesh.
     friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
 };
+// What a node has had of one log on its disk, and has not let expire.
+struct LogInventory {
+    Span span{kBeyondAll, {}};    // From the first event to the end of the last.
+    std::uint64_t newest_ms = 0;  // When the last one was stored.
+
+    [[nodiscard]] bool empty() const { return span.to <= span.from; }
+    friend bool operator==(const LogInventory&, const LogInventory&) = default;
+};
 struct EventState {
     std::uint64_t first_ms = 0, running_ms = 0;
     std::map<base::EndpointId, KnownKeeper> keepers{};  // At most kKnownKeepersMax.
-    std::map<LogId, Span> logs{};                       // At most kSavedLogsMax.
+    std::map<LogId, LogInventory> logs{};               // At most kSavedLogsMax.
     Patterns keep{};                                    // At most kPatternsMax.
+    Patterns retired{};                                 // That it kept until `retired_ms`; at most kPatternsMax.
+    std::uint64_t retired_ms = 0;
     friend bool operator==(const EventState&, const EventState&) = default;
 };
 [[nodiscard]] base::Bytes encode(const EventState& state);

@@ -96,6 +96,8 @@ struct LogListed {
     std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
     // Where the last branch ended that a restore has cut off, and that has expired here. No later batch tells of it.
     Position branch_end{};
+    // It had the events from here up to its first span, or its end, and has lost them. Zero: it lacks none of these.
+    Position lost_from{};
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
@@ -165,7 +167,7 @@ struct ReaderLag {
 };
 // Events of one log that are less safe than they should be.
 struct Shortfall {
-    std::uint64_t missing = 0;         // A keeper lacks them, between or after others that it has.
+    std::uint64_t missing = 0;         // A keeper has lost them, or lacks them between others.
     std::uint64_t under_copied = 0;    // A publisher has them, and fewer keepers than it wants.
     std::uint64_t uncopied = 0;        // Of these, no keeper has them.
     std::uint64_t uncopied_age_s = 0;  // Of the oldest.

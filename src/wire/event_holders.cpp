@@ -39,6 +39,7 @@ base::Bytes encode(const HoldersPage& page) {
         out.varint(holder.started_unix_ms);
         out.varint(holder.holdings.publishes.bits);
         out.varint(holder.holdings.keeps.bits);
+        out.varint(holder.holdings.retired.bits);
     }
     out.boolean(page.has_more);
     return out.take();
@@ -61,7 +62,7 @@ base::Result<HoldersPage> decode_holders_page(base::ByteView payload) {
         holder = {in.id<base::EndpointId>("id"),
                   read_holders_name(in, "type"),
                   in.u64("start time"),
-                  {{in.u64("publishes")}, {in.u64("keeps")}}};
+                  {{in.u64("publishes")}, {in.u64("keeps")}, 0, {in.u64("retired")}}};
     page.has_more = in.boolean("more");
     return in.finish(std::move(page));
 }

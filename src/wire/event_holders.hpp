@@ -6,7 +6,7 @@
 //
 //   query   subject u8 · after (text)
 //   answer  list of meshes (name, tenants u64, version u32, is closed) · list of holders (id, type, start time u64,
-//           publishes u64, keeps u64) · has more
+//           publishes u64, keeps u64, retired u64) · has more
 
 #include <cstddef>
 #include <cstdint>

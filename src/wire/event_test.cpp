@@ -111,7 +111,7 @@ TEST(LogFrames, EachHasItsBytes) {
         LogKept{"a", span},
         Park{},
         Woken{},
-        LogListed{log, {span}, {1, 3}, CopyState::current, true, 2, {1, 1}},
+        LogListed{log, {span}, {1, 3}, CopyState::current, true, 2, {1, 1}, {1, 0}},
         ListEnd{3, true, {{}}},
         ReadBegin{2, {1, 2}},
         ReadBatch{2, {9, 9}},
@@ -129,9 +129,10 @@ TEST(LogFrames, EachHasItsBytes) {
         append_frame(bytes, frame);
     EXPECT_EQ(base::hex_encode(bytes),
               "6108010104612f2a2a0162006327020000000000000000000000000000000000000000000000000000000000000000016101"
-              "07ac026401026501036614016100000000000000010200000000000000010367006800694a00000000000000000000000000"
+              "07ac026401026501036614016100000000000000010200000000000000010367006800695300000000000000000000000000"
               "0000000000000000000000000000000000000001610100000000000000010200000000000000010300000000000000010302"
-              "01020000000000000001016a2303010100000000000000000000000000000000000000000000000000000000000000006b0a"
+              "0102000000000000000101000000000000000100"
+              "6a2303010100000000000000000000000000000000000000000000000000000000000000006b0a"
               "020000000000000001026c030209096d13020000000000000001020000000000000001036e0a020000000000000001036f01"
               "017003026e6f715200000000000000000000000000000000000000000000000000000000000000000161050103612f620102"
               "030100000000000000000000000000000000000000000000000000000000000000000104010203047202020873007400");
@@ -208,19 +209,20 @@ TEST(EventFiles, ALoneReadingTakes150BytesAtMost) {
 }
 
 TEST(EventFiles, TheStateHasOneForm) {
-    const EventState state{5, 300, {{{}, {{3}, true}}}, {{{{}, "a"}, {{1, 2}, {1, 3}}}}};
+    const EventState state{5, 300, {{{}, {{3}, true}}}, {{{{}, "a"}, {{{1, 2}, {1, 3}}, 9}}}, {"a/b"}, {"**"}, 7};
     base::Bytes bytes = encode(state);
     EXPECT_EQ(base::hex_encode(bytes),
-              "1fc9bc414cab932a05ac02010000000000000000000000000000000000000000000000000000000000000000000000000000"
+              "0a7470947a09fbd005ac02010000000000000000000000000000000000000000000000000000000000000000000000000000"
               "0003010100000000000000000000000000000000000000000000000000000000000000000161000000000000000102000000"
-              "00000000010300");
+              "000000000103090103612f6201022a2a07");
     EXPECT_EQ(*decode_event_state(bytes), state);
     bytes.back() ^= 1U;
     EXPECT_FALSE(decode_event_state(bytes));
 }
 
 TEST(HoldersPage, TheLargestFitsAReply) {
-    const LogHolder holder{{}, std::string(63, 't'), ~std::uint64_t{0}, {{~std::uint64_t{0}}, {~std::uint64_t{0}}}};
+    const TenantSet all{~std::uint64_t{0}};
+    const LogHolder holder{{}, std::string(63, 't'), ~std::uint64_t{0}, {all, all, 0, all}};
     const HoldersPage page{{}, std::vector(kHoldersPageMax, holder), true};
     EXPECT_LE(encode(page).size(), kDeliverPayloadMax);
     EXPECT_EQ(*decode_holders_page(encode(page)), page);

@@ -62,7 +62,8 @@ struct Holdings {
     TenantSet keeps;
     // Of a gateway: changes whenever the holders in other meshes do, and is 0 if there are none.
     std::uint32_t elsewhere = 0;
-    [[nodiscard]] TenantSet all() const { return {publishes.bits | keeps.bits}; }
+    TenantSet retired{};  // It serves copies of these from an earlier run, and takes no new ones.
+    [[nodiscard]] TenantSet all() const { return {publishes.bits | keeps.bits | retired.bits}; }
     friend bool operator==(const Holdings&, const Holdings&) = default;
 };
 

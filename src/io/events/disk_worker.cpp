@@ -10,6 +10,7 @@
 
 #include "io/files/fd.hpp"
 #include "io/files/files.hpp"
+#include "services/topics/state_file.hpp"
 #include "wire/digest.hpp"
 
 namespace grapevine::io {
@@ -26,12 +27,17 @@ base::Status log_file_error(const fs::path& path, std::string_view action, int e
     return tl::unexpected(system_error(file_subject("event log", path), action, error));
 }
 
+// Relative to the folder that contains the root.
+fs::path place_of(const fs::path& root, const std::string& path) {
+    return path.find('/') == std::string::npos ? fs::path(path) : root.filename() / path;
+}
+
 // What is not the folder of a tenant, such as lost+found, is left alone.
 base::Status list_log_files(const fs::path& root, const std::string& folder, int depth, DiskResult& result) {
     std::error_code error, ignored;
     for (fs::directory_iterator it(root / folder, error), end; !error && it != end; it.increment(error)) {
         const std::string name = it->path().filename().string();
-        if (it->is_regular_file(ignored)) {
+        if (depth > 0 && it->is_regular_file(ignored)) {
             result.files[folder + name] = it->file_size(ignored);
         } else if (depth < kLogFolderDepth && it->is_directory(ignored) &&
                    (depth > 0 || wire::parse_name("tenant", name))) {
@@ -43,6 +49,13 @@ base::Status list_log_files(const fs::path& root, const std::string& folder, int
     return !error || error == std::errc::no_such_file_or_directory
                ? base::Status()
                : log_file_error(root / folder, "list", error.value());
+}
+
+base::Status list_event_files(const fs::path& root, DiskResult& result) {
+    const std::string state(services::topics::kStateFile);
+    std::error_code error;
+    if (const auto size = fs::file_size(root.parent_path() / state, error); !error) result.files[state] = size;
+    return list_log_files(root, "", 0, result);
 }
 
 base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& result) {
@@ -58,19 +71,18 @@ base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& r
     return got < 0 ? log_file_error(path, "read", error) : base::Status();
 }
 
-// Makes the root, and the folders that lead from it to `file`.
+// Makes the folders that lead from `folder` to `file`.
 base::Status make_log_folders(fs::path folder, const fs::path& file) {
-    for (const fs::path& part : file) {
-        if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return log_file_error(folder, "make");
+    for (const fs::path& part : file.parent_path()) {
         folder /= part;
+        if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return log_file_error(folder, "make");
     }
     return {};
 }
 
 // A new file survives a power cut only if the folders that lead to it are synced, too.
-base::Status sync_log_folders(const fs::path& root, const fs::path& file) {
-    fs::path folder = root.parent_path();
-    for (const fs::path& part : root.filename() / file) {
+base::Status sync_log_folders(fs::path folder, const fs::path& file) {
+    for (const fs::path& part : file) {
         const Fd opened(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
         if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
         folder /= part;
@@ -78,10 +90,10 @@ base::Status sync_log_folders(const fs::path& root, const fs::path& file) {
     return {};
 }
 
-base::Status write_log_file(const fs::path& root, const DiskOp& op) {
-    const fs::path path = root / op.path;
+base::Status write_log_file(const fs::path& home, const fs::path& name, const DiskOp& op) {
+    const fs::path path = home / name;
     const bool is_new = op.at == 0;
-    if (auto made = is_new ? make_log_folders(root, op.path) : base::Status(); !made) return made;
+    if (auto made = is_new ? make_log_folders(home, name) : base::Status(); !made) return made;
     const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
     const off_t size = file.valid() ? ::lseek(file.get(), 0, SEEK_END) : -1;
     if (size < 0) return log_file_error(path, "open");
@@ -96,16 +108,16 @@ base::Status write_log_file(const fs::path& root, const DiskOp& op) {
         ::ftruncate(file.get(), static_cast<off_t>(op.data.size())) != 0)
         return log_file_error(path, "truncate");
     if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
-    return is_new ? sync_log_folders(root, op.path) : base::Status();
+    return is_new ? sync_log_folders(home, name) : base::Status();
 }
 
 // After a crash of the process alone, a file may be whole and yet not on the disk.
-base::Status rename_log_file(const fs::path& root, const DiskOp& op) {
-    const fs::path path = root / op.path;
+base::Status rename_log_file(const fs::path& home, const fs::path& name, const fs::path& to) {
+    const fs::path path = home / name;
     if (const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC)); file.valid()) ::fdatasync(file.get());
-    if (fs::path(op.to).parent_path() != fs::path(op.path).parent_path())
-        if (auto made = make_log_folders(root, op.to); !made) return made;
-    return ::rename(path.c_str(), (root / op.to).c_str()) == 0 ? base::Status() : log_file_error(path, "rename");
+    if (to.parent_path() != name.parent_path())
+        if (auto made = make_log_folders(home, to); !made) return made;
+    return ::rename(path.c_str(), (home / to).c_str()) == 0 ? base::Status() : log_file_error(path, "rename");
 }
 
 base::Status remove_log_file(const fs::path& path) {
@@ -118,13 +130,14 @@ base::Status remove_log_file(const fs::path& path) {
 
 DiskResult execute(const fs::path& root, const DiskOp& op) {
     DiskResult result{op.number};
+    const fs::path home = root.parent_path(), name = place_of(root, op.path);
     base::Status done;
     switch (op.kind) {
-        case DiskOp::Kind::list: done = list_log_files(root, "", 0, result); break;
-        case DiskOp::Kind::read: done = read_log_file(root / op.path, op, result); break;
-        case DiskOp::Kind::write: done = write_log_file(root, op); break;
-        case DiskOp::Kind::rename: done = rename_log_file(root, op); break;
-        case DiskOp::Kind::remove: done = remove_log_file(root / op.path); break;
+        case DiskOp::Kind::list: done = list_event_files(root, result); break;
+        case DiskOp::Kind::read: done = read_log_file(home / name, op, result); break;
+        case DiskOp::Kind::write: done = write_log_file(home, name, op); break;
+        case DiskOp::Kind::rename: done = rename_log_file(home, name, place_of(root, op.to)); break;
+        case DiskOp::Kind::remove: done = remove_log_file(home / name); break;
     }
     if (!done) result.error = done.error();
     return result;

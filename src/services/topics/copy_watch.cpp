@@ -81,7 +81,7 @@ bool CopyWatch::add_holes(Issues& issues) {
     });
     for (const auto& [tenant, events] : by_tenant)
         issues["holes in " + tenant] = "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
-                                       " events between others. It fetches them when a holder of them is there";
+                                       " events. It fetches them when a holder of them is there";
     return !by_tenant.empty();
 }
 

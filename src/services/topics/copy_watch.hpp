@@ -4,8 +4,8 @@
 //
 // Rules
 //  1. A publisher says so when events have had fewer copies than it wants (copies.hpp) for kCopyPatience.
-//  2. A keeper says so when another keeper of its tenants has been away for as long, and when it lacks events between
-//     those that it has. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
+//  2. A keeper says so when another keeper of its tenants has been away for as long, and when it has lost events or
+//     has a hole. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
 //  3. An incident, such as a damaged file, is shown for kIncidentShownFor.
 //
 // It looks every kCopiesLookedAt, and only while one of these may hold.

@@ -168,7 +168,7 @@ TEST_F(Healing, ABadFileStopsNoOtherLogAndIsNeverDeleted) {
     node.unreadable = "one/";
     restart(node);
     EXPECT_NE(troubles_of(node).find("Input/output error"), std::string::npos);
-    EXPECT_EQ(read(node, subscribe(node, "two/a")), (Lines{"fine", "caught up"}));
+    EXPECT_EQ(read(node, subscribe(node, "two/a")), (Lines{"missing 0..1", "fine", "caught up"}));
     node.unreadable.clear();
     world_.run_for(1min);
     EXPECT_EQ(read(node, subscribe(node, "one/a")), (Lines{"unreadable", "caught up"}));

@@ -33,7 +33,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       self_(key.id()),
       links_(port, self_, holder_),
       state_(
-          port, rng, [this](DiskOp op) { return submit(std::move(op)); }, [this] { return store_.written_spans(); }),
+          port, rng, [this](DiskOp op) { return submit(std::move(op)); }, [this] { return store_.inventory(); }),
       store_({config_, port, state_, counters_, *this}, self_, [this](DiskOp op) { return submit(std::move(op)); }),
       publisher_({config_, port, store_, state_, key, rng, counters_},
                  [this](DiskOp op) { return submit(std::move(op)); }),
@@ -79,9 +79,9 @@ void Engine::on_loaded() {
     publisher_.load();
     for (const auto& [id, log] : store_.logs())
         id.publisher == self_ ? holdings_.publishes.add(id.tenant) : watch_.on_copy_changed(log);
+    retire_unkept();
     if (!holdings_.all().empty()) watch_.look_soon();
     update_holdings();
-    report_unkept(state_.replace_keep(config_.keep));
     if (config_.keep.empty() || is_draining_) return;
     for (const auto& [id, log] : store_.logs())
         if (!wire::within_tenant(config_.keep, id.tenant).empty()) keeper_.review_room(log);
@@ -89,17 +89,19 @@ void Engine::on_loaded() {
     introduce_holders(*keeping_);
 }
 
-// Readers no longer ask this node for these topics, so they cannot notice that it had the only copy.
-void Engine::report_unkept(const wire::Patterns& before) {
-    for (const std::string& pattern : before) {
-        const auto has_copies = [&](const auto& entry) {
-            return entry.first.publisher != self_ && !entry.second.extents.empty() &&
-                   wire::covers(wire::tenant_of(pattern), entry.first.tenant);
-        };
-        if (wire::covers(config_.keep, pattern) || std::ranges::none_of(store_.logs(), has_copies)) continue;
-        on_incident({"unkept " + pattern, "this node has kept '" + pattern +
-                                              "', and now serves only what --keep covers. The rest stays on its disk "
-                                              "until it expires; if no other keeper has it, keep it again"});
+// This node may have the only copies of what it kept in an earlier run.
+void Engine::retire_unkept() {
+    std::map<std::string, std::uint64_t> oldest_ms;
+    for (const auto& [id, log] : store_.logs()) {
+        if (id.publisher == self_ || !log.oldest_ms) continue;
+        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, *log.oldest_ms).first->second;
+        oldest = std::min(oldest, *log.oldest_ms);
+    }
+    state_.set_keep(config_.keep, oldest_ms);
+    for (const std::string& pattern : state_.retired()) {
+        holdings_.retired.add(wire::tenant_of(pattern));
+        port_.report(Warning{"this node no longer keeps all of '" + pattern +
+                             "'; it serves the copies that it has until they expire or are purged"});
     }
 }
 
@@ -134,12 +136,12 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if ((change == written || change == failed) && log.id.publisher == self_ && publisher_.uses_ids(log.id))
         holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
+    if (change == revised && log.id.publisher != self_) watch_.on_copy_changed(log);
     if (!keeping_) return;
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
     if (log.id.publisher == self_ || change == failed) return;
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
-    if (change == revised) watch_.on_copy_changed(log);
     if (change == written || change == revised || change == cleared) keeping_->tell_kept(log.id);
 }
 

@@ -116,7 +116,7 @@ private:
     void forget_expired_logs();
     void run_memory_ops();
     void on_loaded();
-    void report_unkept(const wire::Patterns& before);
+    void retire_unkept();
     void update_holdings();
     void introduce_holders(Subscription& subscription);
     [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_, state_}; }

@@ -40,7 +40,7 @@ void Holder::on_closed(LinkId link, const LinkEnd& /*end*/) {
 }
 
 bool Holder::is_for(const Reader& reader, const wire::LogId& log) const {
-    if (!reader.open || (log.publisher != self_ && config_.keep.empty())) return false;
+    if (!reader.open || (log.publisher != self_ && config_.keep.empty() && state_.retired().empty())) return false;
     return std::ranges::any_of(reader.open->patterns, [&](std::string_view pattern) {
         return wire::covers(wire::tenant_of(pattern), log.tenant);
     });
@@ -208,17 +208,30 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
     finish(link, reader, wire::LogsRefused{error.message});
 }
 
+// A copy that has grown since its patterns were retired has only a part of these.
+Cover Holder::cover_of(const Reader& reader, const Log& log) const {
+    if (log.id.publisher == self_) return Cover::all;
+    const bool has_retired = log.oldest_ms.value_or(0) <= state_.retired_ms();
+    const bool has_grown = log.copy != wire::CopyState::idle || log.inventory.newest_ms > state_.retired_ms();
+    bool has_any = false, has_all = true;
+    for (const std::string& pattern : wire::within_tenant(reader.open->patterns, log.id.tenant)) {
+        const auto overlaps = [&](std::string_view kept) { return wire::overlaps(kept, pattern); };
+        has_any = has_any || std::ranges::any_of(config_.keep, overlaps) ||
+                  (has_retired && std::ranges::any_of(state_.retired(), overlaps));
+        has_all =
+            has_all && (wire::covers(config_.keep, pattern) || (!has_grown && wire::covers(state_.retired(), pattern)));
+    }
+    return has_all ? Cover::all : has_any ? Cover::part : Cover::none;
+}
+
 void Holder::list(LinkId link, Reader& reader, const Log& log) {
     store_.find(log.id) != nullptr ? (void)reader.listed.insert(log.id) : (void)reader.listed.erase(log.id);
     reader.changed.erase(log.id);
-    const auto is_kept = [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); };
-    const wire::Patterns wanted = wire::within_tenant(reader.open->patterns, log.id.tenant);
-    const bool is_partial = log.id.publisher != self_ && !std::ranges::all_of(wanted, is_kept);
-    const auto overlaps_kept = [&](std::string_view pattern) {
-        return std::ranges::any_of(config_.keep, [&](std::string_view kept) { return wire::overlaps(kept, pattern); });
-    };
-    if (is_partial && std::ranges::none_of(wanted, overlaps_kept)) return;
-    wire::LogListed listed{log.id, log.spans(), log.end, log.copy, is_partial, log.revision, log.branch_end(log.floor)};
+    const Cover cover = cover_of(reader, log);
+    if (cover == Cover::none) return;
+    wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
+    listed.branch_end = log.branch_end(log.floor);
+    listed.lost_from = log.lost_from();
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Or readers would wait for the disk.
         cut(listed.spans, listed.end);

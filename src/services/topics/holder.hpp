@@ -147,6 +147,8 @@ private:
     void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
     void refuse(LinkId link, Reader& reader, const base::Error& error);
     [[nodiscard]] bool is_for(const Reader& reader, const wire::LogId& log) const;
+    // How many of the reader's topics this node has stored of the log.
+    [[nodiscard]] Cover cover_of(const Reader& reader, const Log& log) const;
     void list(LinkId link, Reader& reader, const Log& log);
     void describe(LinkId link, const Reader& inspector, const Log& log);
     void wait_until(std::optional<base::TimePoint>& timer, base::Duration wait);

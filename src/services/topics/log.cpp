@@ -75,6 +75,23 @@ void Log::rebuild_extents() {
     has_overlap = false;
 }
 
+void Log::note_stored(const wire::Span& span, std::uint64_t stored_ms) {
+    const wire::Position from = std::max(span.from, floor);
+    if (span.to <= from) return;
+    inventory.span = {std::min(inventory.span.from, from), std::max(inventory.span.to, span.to)};
+    inventory.newest_ms = std::max(inventory.newest_ms, stored_ms);
+}
+
+std::optional<wire::Span> Log::oldest() const {
+    if (!extents.empty()) return wire::Span{extents.front().from, extents.front().to};
+    return inventory.empty() ? std::nullopt : std::optional(inventory.span);
+}
+
+wire::Position Log::lost_from() const {
+    const bool has_first = !extents.empty() && extents.front().previous_end() <= inventory.span.from;
+    return inventory.empty() || has_first ? wire::Position() : inventory.span.from;
+}
+
 const Extent* Log::extent_after(wire::Position position) const {
     const auto extent = std::ranges::upper_bound(extents, position, {}, &Extent::to);
     return extent == extents.end() ? nullptr : &*extent;
@@ -120,8 +137,8 @@ wire::RunSet Log::done() const {
 
 std::uint64_t Log::missing() const {
     std::optional<std::uint64_t> reached;
-    for (const auto& [serial, one] : segments)
-        reached = std::min(one.first.offset, reached.value_or(one.first.offset));
+    if (!extents.empty()) reached = extents.front().from.offset;
+    if (lost_from() != wire::Position()) reached = lost_from().offset;
     if (floor != wire::Position()) reached = floor.offset;
     const wire::RunSet all = done();
     std::uint64_t events = 0;

@@ -72,6 +72,7 @@ struct Log {
     wire::Position end{};    // The highest that it has had.
     wire::Position floor{};  // All before it has expired.
     wire::Position purge_until{};
+    wire::LogInventory inventory{};
     std::uint64_t last_serial = 0;
     std::uint64_t revision = 0;  // As in wire::LogListed.
     std::uint64_t bytes = 0, unwritten_bytes = 0;
@@ -87,6 +88,10 @@ struct Log {
     // Takes the place of what the extents have there.
     void put(const Extent& extent);
     void rebuild_extents();
+    // It has had these events on its disk.
+    void note_stored(const wire::Span& span, std::uint64_t stored_ms);
+    // What expires next: the first extent, or else what it has lost. Nothing: all has expired.
+    [[nodiscard]] std::optional<wire::Span> oldest() const;
     // The first that ends after this position. Null: there is none.
     [[nodiscard]] const Extent* extent_after(wire::Position position) const;
     [[nodiscard]] Segment* segment(std::uint64_t serial);
@@ -95,11 +100,13 @@ struct Log {
     [[nodiscard]] std::vector<wire::Span> spans() const;
     // As in wire::LogListed, if all before `until` has expired.
     [[nodiscard]] wire::Position branch_end(wire::Position until) const;
+    // As in wire::LogListed.
+    [[nodiscard]] wire::Position lost_from() const;
     // The first batch that readers do not get before it is on disk (publisher.hpp, rule 5). Null: there is none.
     [[nodiscard]] const UnwrittenBatch* first_withheld() const;
     // What need not be fetched: that which is complete, or has expired.
     [[nodiscard]] wire::RunSet done() const;
-    // How many events it lacks between or after those that it has had.
+    // How many events it lacks, from the first that it has had.
     [[nodiscard]] std::uint64_t missing() const;
     // How many events it has from this position on.
     [[nodiscard]] std::uint64_t events_from(wire::Position position) const;

@@ -122,7 +122,8 @@ TEST_F(Losses, AFileThatIsDeletedFromEitherEndOfAStoppedLogIsMissed) {
         world_.start(node);
         world_.run_for(2s);
         EXPECT_NE(troubles_of(node).find("have gone"), std::string::npos) << lost;
-        if (lost == "newest") EXPECT_EQ(read_all(), (Lines{"oldest", "missing 1..2", "caught up"}));
+        EXPECT_EQ(read_all(), lost == "newest" ? (Lines{"oldest", "missing 1..2", "caught up"})
+                                               : (Lines{"missing 0..1", "newest", "caught up"}));
         stop(node);
     }
 }
@@ -200,18 +201,6 @@ TEST_F(Losses, AKeeperAtItsQuotaSaysSoWithoutAPublisherAndUntilItHasRoom) {
     ASSERT_TRUE(keeper.engine->purge({"acme"}));
     world_.settle(keeper);
     EXPECT_EQ(troubles_of(keeper).find("quota"), std::string::npos);
-}
-
-TEST_F(Losses, AKeeperSaysWhatItNoLongerServes) {
-    World::Node &keeper = start_keeper("acme/a"), &publisher = start();
-    publish(publisher, {"one"});
-    retire(publisher);
-    for (const std::string pattern : {"acme/**", "acme/b"}) {
-        EXPECT_EQ(troubles_of(keeper), "");
-        keeper.config.keep = {pattern};
-        restart(keeper);
-    }
-    EXPECT_NE(troubles_of(keeper).find("has kept 'acme/**'"), std::string::npos);
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ std::vector<Source*> Sources::of(const base::EndpointId& publisher) {
 
 void Sources::set(const HolderInfo& holder) {
     HolderInfo info = holder;
+    info.holdings.keeps.add(std::exchange(info.holdings.retired, {}));
     if (!info.holdings.keeps.may_match(open_.patterns)) info.holdings.keeps = {};
     const bool is_relevant = (info.is_seed && open_.role != wire::ReaderRole::keeper) || !info.holdings.keeps.empty() ||
                              info.holdings.publishes.may_match(open_.patterns);

@@ -14,20 +14,24 @@ constexpr base::Duration kSaveRetry = std::chrono::minutes(1);
 
 }  // namespace
 
-StateFile::StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Spans()> spans)
-    : port_(port), submit_(std::move(submit)), spans_(std::move(spans)) {
+StateFile::StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory)
+    : port_(port), submit_(std::move(submit)), inventory_(std::move(inventory)) {
     state_.first_ms = state_.running_ms = kFirstTimeSpread + rng.below(kFirstTimeSpread);
 }
 
-StateFile::Spans StateFile::load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms) {
+StateFile::Inventory StateFile::load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms) {
     auto saved = wire::decode_event_state(content.value_or(base::ByteView()));
-    if (content && !saved) port_.report(Warning{saved.error().message + "; keepers that are away are forgotten"});
+    if (content && !saved)
+        port_.report(
+            Warning{saved.error().message + "; it has forgotten keepers that are away, and which files it had"});
     const bool has_news = !state_.keepers.empty();
     if (saved) {
         state_.keepers.insert(saved->keepers.begin(), saved->keepers.end());
         while (state_.keepers.size() > wire::kKnownKeepersMax)
             state_.keepers.erase(state_.keepers.begin());
         state_.keep = saved->keep;
+        state_.retired = saved->retired;
+        state_.retired_ms = saved->retired_ms;
         state_.first_ms = saved->first_ms;
         state_.running_ms = saved->running_ms;
         const std::uint64_t latest = saved->running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
@@ -38,7 +42,7 @@ StateFile::Spans StateFile::load(std::optional<base::ByteView> content, std::spa
     is_loaded_ = true;
     has_file_ = saved.has_value();
     if (has_news || (saved && saved->running_ms != state_.running_ms)) save_soon();
-    return saved ? std::move(saved->logs) : Spans();
+    return saved ? std::move(saved->logs) : Inventory();
 }
 
 std::uint64_t StateFile::now_ms() const {
@@ -60,14 +64,35 @@ bool StateFile::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& 
     return true;
 }
 
-wire::Patterns StateFile::replace_keep(const wire::Patterns& keep) {
+void StateFile::set_keep(const wire::Patterns& keep, const std::map<std::string, std::uint64_t>& oldest_ms) {
+    const auto has_unkept = [&](const std::string& pattern, std::uint64_t until_ms) {
+        return !wire::covers(keep, pattern) && std::ranges::any_of(oldest_ms, [&](const auto& tenant) {
+            return tenant.second <= until_ms && wire::covers(wire::tenant_of(pattern), tenant.first);
+        });
+    };
+    const auto retire = [&](const std::string& pattern) {
+        if (!wire::covers(state_.retired, pattern)) state_.retired.push_back(pattern);
+        state_.retired_ms = now_ms();
+    };
+    std::erase_if(state_.retired, [&](const std::string& pattern) { return !has_unkept(pattern, state_.retired_ms); });
     if (has_file_ && state_.keep != keep) save_soon();
-    return std::exchange(state_.keep, keep);
+    for (const std::string& pattern : std::exchange(state_.keep, keep))
+        if (has_unkept(pattern, now_ms())) retire(pattern);
+    // Copies that no pattern explains were brought here by hand, or the file was lost.
+    for (const auto& [tenant, time] : oldest_ms)
+        if (wire::within_tenant(keep, tenant).empty() && wire::within_tenant(state_.retired, tenant).empty())
+            retire(tenant + "/**");
+    if (state_.retired.size() > wire::kPatternsMax) state_.retired = {"**"};
 }
 
 void StateFile::keep_time() {
     if (!has_file_ && !write_ && !save_at_) save();
     if (!save_at_) save_at_ = port_.now() + kClockSavedEvery;
+}
+
+void StateFile::on_inventory_changed(base::Duration pause) {
+    const base::Duration by_size = std::chrono::milliseconds(1000 * written_bytes_ / kSavedBytesPerSecond);
+    save_at_ = base::earliest(save_at_, std::max(port_.now(), saved_at_ + std::max(pause, by_size)));
 }
 
 void StateFile::save() {
@@ -76,8 +101,9 @@ void StateFile::save() {
     if (!is_loaded_ || write_) return;
     wire::EventState present = state_;
     present.running_ms = now_ms();
-    present.logs = spans_();
+    present.logs = inventory_();
     DiskOp op{.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = wire::encode(present)};
+    saved_at_ = port_.now();
     written_bytes_ = op.data.size();
     write_ = submit_(std::move(op));
 }

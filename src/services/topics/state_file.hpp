@@ -10,8 +10,10 @@
 //  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or keeps nothing any more.
 //     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
 //  4. The names of the files are the only index, so one that is deleted from either end of a log would leave no trace.
-//     Each save therefore notes where the logs begin and end, with about 60 bytes for each.
+//     Each save therefore has an *inventory* of the logs, with about 65 bytes for each. The file is beside their
+//     folder, so it also tells if all of that is deleted, or its disk is not mounted.
 //  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
+//  6. Patterns that the node keeps no more are *retired*. It serves their copies for as long as it has any.
 
 #include <chrono>
 #include <cstdint>
@@ -26,19 +28,21 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::string_view kStateFile = "state";
-inline constexpr std::string_view kNewStateFile = "state.new";
+inline constexpr std::string_view kStateFile = "events.state";
+inline constexpr std::string_view kNewStateFile = "events.state.new";
 inline constexpr base::Duration kClockSavedEvery = std::chrono::hours(1);
+// What saves may write in the mean, beyond those for the clock. Our own choice: at most 22 MB a day, and the spare.
+inline constexpr std::uint64_t kSavedBytesPerSecond = 256;
 
 class StateFile {
 public:
-    using Spans = std::map<wire::LogId, wire::Span>;
-    // `port` outlives this. `spans` tells what is on disk now.
-    StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Spans()> spans);
+    using Inventory = std::map<wire::LogId, wire::LogInventory>;
+    // `port` outlives this.
+    StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory);
 
     // With the content of the file, if there is one, and the times of all segments. Nothing is saved before. Returns
     // what was on disk at the last save.
-    [[nodiscard]] Spans load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms);
+    [[nodiscard]] Inventory load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms);
 
     [[nodiscard]] std::uint64_t now_ms() const;
     // The time itself, if it is of this clock. Otherwise the present.
@@ -49,11 +53,15 @@ public:
     // Without tenants it is forgotten. False: nothing has changed.
     bool set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
 
-    // Returns the patterns that this node kept when it ran last.
-    [[nodiscard]] wire::Patterns replace_keep(const wire::Patterns& keep);
+    // Rule 6. `oldest_ms` tells for each tenant when its oldest copy was stored.
+    void set_keep(const wire::Patterns& keep, const std::map<std::string, std::uint64_t>& oldest_ms);
+    [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }
+    [[nodiscard]] std::uint64_t retired_ms() const { return state_.retired_ms; }
 
     // The node holds events, so the clock is to be saved in time.
     void keep_time();
+    // Saves when `pause` has passed since the last save, and kSavedBytesPerSecond allows it.
+    void on_inventory_changed(base::Duration pause);
     void save();
     void save_soon() { save_at_ = port_.now(); }
     // False: the operation was not one of these.
@@ -63,9 +71,9 @@ public:
 private:
     Port& port_;
     SubmitOp submit_;
-    std::function<Spans()> spans_;
+    std::function<Inventory()> inventory_;
     wire::EventState state_;
-    base::TimePoint loaded_at_;
+    base::TimePoint loaded_at_, saved_at_;
     bool is_loaded_ = false, has_file_ = false, has_failed_ = false;
     std::optional<std::uint64_t> write_;  // Under way.
     std::size_t written_bytes_ = 0;

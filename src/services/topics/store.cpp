@@ -46,7 +46,8 @@ void Store::forget_if_empty(const wire::LogId& id) {
     const auto found = logs_.find(id);
     if (found == logs_.end() || id.publisher == self_) return;
     Log& log = found->second;
-    if (!log.segments.empty() || log.tombstone || log.suspects > 0 || log.copy != wire::CopyState::idle) return;
+    if (!log.segments.empty() || log.tombstone || !log.inventory.empty()) return;
+    if (log.suspects > 0 || log.copy != wire::CopyState::idle) return;
     if (log.error) port_.report(LogTrouble{text_of(id), ""});
     topics_counted_ -= log.topics.size();
     if (--tenants_.at(id.tenant).logs == 0) tenants_.erase(id.tenant);
@@ -195,6 +196,10 @@ void Store::on_written(Log& log, const DiskResult& result) {
     }
     ++counters_.syncs;
     const UnwrittenBatch& last = log.tail.at(batches - 1);
+    log.note_stored({log.tail.front().run.from, last.run.to}, last.stored_ms);
+    // A new file is noted at once. Only a keeper notes growth too, which would wear out the flash memory of a sensor.
+    if (config_.has_disk && segment.written == 0) state_.on_inventory_changed({});
+    if (!config_.keep.empty()) state_.on_inventory_changed(kCheckPauseMin);
     const std::uint64_t size = last.file_end - std::exchange(segment.written, last.file_end);
     segment.written_offset = last.run.to.offset;
     log.unwritten_bytes -= size;
@@ -294,7 +299,8 @@ void Store::on_deadline() {
             suspect(logs_.at(id), serial);
     if (const auto due = state_.next_deadline(); due && *due <= port_.now()) {
         state_.save();
-        if (std::ranges::any_of(tenants_, [](const auto& entry) { return entry.second.bytes > 0; })) state_.keep_time();
+        if (std::ranges::any_of(tenants_, [](const auto& entry) { return !entry.second.by_age.empty(); }))
+            state_.keep_time();
     }
     if (!has_passed(retry_at_)) return;
     if (!loaded_) return load();

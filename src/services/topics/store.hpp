@@ -18,7 +18,7 @@
 //
 // Checking (store_check.cpp)
 //  6. At the start, each segment that was left open is scanned and sealed. Others are believed by their names, and the
-//     state file tells whether any has gone.
+//     state file tells whether any has gone. A loss is remembered until its events would have expired.
 //  7. A keeper reads all its segments slowly, again and again. One in which a reader or a writer meets damage is read
 //     at once. What is intact stays in use, and the log no longer claims the rest, so the keeper fetches it again.
 //  8. A damaged file is never deleted: when it is no longer used, it moves to the folder kSetAsideFolder. One that
@@ -94,7 +94,7 @@ public:
     [[nodiscard]] Log* find(const wire::LogId& id);
     // Errors: exhausted (kLogsMax, kTenantsMax). An own log stays at its address, and another until it is forgotten.
     base::Result<Log*> find_or_add(const wire::LogId& id);
-    [[nodiscard]] StateFile::Spans written_spans() const;
+    [[nodiscard]] StateFile::Inventory inventory() const;
     void forget_if_empty(const wire::LogId& id);
 
     // Errors: the log cannot be written, or so many more bytes are over the tenant's quota.
@@ -175,7 +175,7 @@ private:
     void add_file(const std::string& path, std::uint64_t bytes);
     void load_next();
     void finish_loading();
-    void look_for_lost_files(const wire::LogId& id, const wire::Span& had);
+    void look_for_lost_files(const wire::LogId& id, const wire::LogInventory& had);
     void retry_load(const base::Error& error);
 
     // store_check.cpp

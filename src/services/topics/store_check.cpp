@@ -218,7 +218,10 @@ void Store::examine(Log& log, Segment& segment, base::ByteView data) {
     segment.is_damaged = lost > 0 || events == 0;
     segment.last_batch_at = remains ? 0 : found.last_batch_at;
     segment.written_offset = name.end_offset;
-    if (loaded_) log.end = std::max(log.end, name.end());
+    if (loaded_) {
+        log.end = std::max(log.end, name.end());
+        log.note_stored({name.first, name.end()}, state_.own_time(name.stored_ms));
+    }
     if (wire::segment_path(log.id, name) != wire::segment_path(log.id, segment)) rename(log, segment, name);
 }
 

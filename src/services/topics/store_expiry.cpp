@@ -27,6 +27,7 @@ void Store::account(Log& log) {
 
 void Store::index(Log& log) {
     std::optional<std::uint64_t> oldest_ms;
+    if (!log.inventory.empty()) oldest_ms = log.inventory.newest_ms;
     if (!log.extents.empty()) oldest_ms = state_.own_time(log.segments.at(log.extents.front().segment).stored_ms);
     if (oldest_ms == log.oldest_ms) return;
     auto& by_age = tenants_.at(log.id.tenant).by_age;
@@ -66,7 +67,7 @@ void Store::retire_unused(Log& log) {
 }
 
 bool Store::can_expire(const Log& log) {
-    return !log.extents.empty() && log.extents.front().to <= log.first_unwritten();
+    return log.oldest() && log.oldest()->to <= log.first_unwritten();
 }
 
 // The tombstone comes first, so that a crash does not make the log forget its end.
@@ -83,6 +84,8 @@ void Store::expire_to(Log& log, wire::Position floor) {
     log.floor = floor;
     log.extents.erase(log.extents.begin(), std::ranges::upper_bound(log.extents, floor, {}, &Extent::to));
     if (!log.extents.empty() && log.extents.front().from < floor) log.rebuild_extents();
+    log.inventory.span.from = log.extents.empty() ? floor : log.extents.front().from;
+    if (log.inventory.empty()) log.inventory = {};
     retire_unused(log);
     listener_.on_changed(log, Change::expired);
 }
@@ -99,9 +102,9 @@ void Store::make_room(const std::string& name) {
     while (!config_.quotas.contains(name) && tenant.bytes > config_.retention_bytes && !tenant.by_age.empty()) {
         Log& log = logs_.at({tenant.by_age.begin()->second, name});
         if (!can_expire(log)) return;
-        const Extent oldest = log.extents.front();
+        const wire::Span oldest = *log.oldest();
         const wire::Position awaited = std::max(oldest.from, listener_.awaited_from(log));
-        if (awaited < oldest.to) {
+        if (awaited < oldest.to && !log.extents.empty()) {
             const std::uint64_t events = oldest.to.offset - awaited.offset;
             counters_.dropped_uncopied += events;
             listener_.on_incident(
@@ -127,12 +130,12 @@ void Store::expire_old() {
                 break;
             }
             Log& log = logs_.at({key.second, name});
-            const bool is_awaited = listener_.awaited_from(log) < log.extents.front().to ||
+            const bool is_awaited = (!log.segments.empty() && listener_.awaited_from(log) < log.oldest()->to) ||
                                     (log.id.publisher == self_ && !listener_.knows_mesh());
             const bool expires = !is_awaited && can_expire(log);
             holds_back_ = holds_back_ || is_awaited;
             if (!is_awaited && !expires) next = base::earliest(next, port_.now() + kDiskRetry);
-            if (expires) expire_to(log, log.extents.front().to);
+            if (expires) expire_to(log, log.oldest()->to);
             // The log's next segment may be older.
             entry = expires ? tenant.by_age.begin() : tenant.by_age.upper_bound(key);
         }
@@ -151,7 +154,7 @@ void Store::lower_floor(Log& log) {
 void Store::forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go) {
     std::vector<std::pair<std::uint64_t, wire::LogId>> candidates;
     for (const auto& [id, log] : logs_)
-        if (has_only_tombstone(log) && log.copy == wire::CopyState::idle && may_go(id))
+        if (has_only_tombstone(log) && log.inventory.empty() && log.copy == wire::CopyState::idle && may_go(id))
             candidates.emplace_back(state_.own_time(log.tombstone->stored_ms), id);
     std::ranges::sort(candidates);
     candidates.resize(candidates.size() - std::min(candidates.size(), keep));

@@ -83,35 +83,28 @@ void Store::load_next() {
     read_whole(Purpose::scan, log, log.segments.at(to_scan_.front().second));
 }
 
-StateFile::Spans Store::written_spans() const {
-    StateFile::Spans spans;
-    for (const auto& [id, log] : logs_) {
-        wire::Span span{log.extents.empty() ? log.end : log.extents.front().from, log.end};
-        if (!log.tail.empty()) span.to = {};
-        for (const auto& [serial, segment] : log.segments)
-            if (segment.written > 0) span.to = std::max(span.to, segment.written_end());
-        // An own log keeps its end also when all its files have gone.
-        const wire::Position end = log.tail.empty() ? log.end : log.tail.front().run.previous_end();
-        if (id.publisher == self_ && span.to <= span.from && end.offset > log.floor.offset) span = {log.floor, end};
-        if (span.from < span.to && spans.size() < wire::kSavedLogsMax) spans.emplace_hint(spans.end(), id, span);
-    }
-    return spans;
+StateFile::Inventory Store::inventory() const {
+    StateFile::Inventory all;
+    for (const auto& [id, log] : logs_)
+        if (!log.inventory.empty() && all.size() < wire::kSavedLogsMax) all.emplace_hint(all.end(), id, log.inventory);
+    return all;
 }
 
 // The log keeps its end, so that readers are told of a gap, and a keeper fetches the events again.
-void Store::look_for_lost_files(const wire::LogId& id, const wire::Span& had) {
+void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory& had) {
     const auto found = find_or_add(id);
     if (!found) return;
     Log& log = **found;
-    const bool has_first =
-        had.from < log.floor ||
-        std::ranges::any_of(log.segments, [&](const auto& entry) { return entry.second.first <= had.from; });
-    const bool has_last = had.to <= log.end || had.to.offset == log.end.offset;  // An epoch may have had no event.
+    const wire::Span present = log.inventory.span;
+    // If events have expired since the save, it does not tell where the rest began.
+    const bool is_outdated = had.span.from < log.floor && !log.inventory.empty();
+    log.note_stored({is_outdated ? present.from : had.span.from, had.span.to}, state_.own_time(had.newest_ms));
+    if (log.inventory.span == present) return;
+    log.end = std::max(log.end, had.span.to);
+    log.highest_epoch = std::max(log.highest_epoch, had.span.to.epoch);
+    index(log);
     const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // That is said already.
-    if (std::ranges::any_of(log.segments, is_unreadable) || had.to <= log.floor || (has_first && has_last)) return;
-    note_damage(log, "files with some of its events have gone");
-    log.end = std::max(log.end, had.to);
-    log.highest_epoch = std::max(log.highest_epoch, had.to.epoch);
+    if (std::ranges::none_of(log.segments, is_unreadable)) note_damage(log, "files with some of its events have gone");
 }
 
 void Store::finish_loading() {
@@ -119,13 +112,14 @@ void Store::finish_loading() {
     for (const auto& [id, log] : logs_)
         for (const auto& [serial, segment] : log.segments)
             times.push_back(segment.stored_ms);
-    const StateFile::Spans before = state_.load(std::exchange(saved_state_, std::nullopt), times);
+    const StateFile::Inventory before = state_.load(std::exchange(saved_state_, std::nullopt), times);
     if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
     loaded_ = {};
     for (auto& [id, log] : logs_) {
         log.end = log.floor;
         for (auto& [serial, segment] : log.segments) {
             log.end = std::max(log.end, segment.end());
+            log.note_stored({segment.first, segment.end()}, state_.own_time(segment.stored_ms));
             if (const std::uint64_t time = state_.own_time(segment.stored_ms);
                 segment.kind == Segment::Kind::sealed && time != segment.stored_ms) {
                 wire::SegmentName name = segment;
@@ -142,7 +136,7 @@ void Store::finish_loading() {
         look_for_lost_files(id, had);
     for (const auto& [name, tenant] : tenants_)
         make_room(name);
-    if (times.empty()) return;
+    if (times.empty() && before.empty()) return;
     state_.keep_time();
     scrub_soon();
 }

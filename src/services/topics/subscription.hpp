@@ -11,7 +11,7 @@
 //     batch will do so again, and each try wastes all else that it has sent, so it is shunned for kShunMax.
 //  2. A log is read from the source that has the first event that is not done, or will get it. A subscriber prefers a
 //     keeper, so that a publisher sends each event once. A keeper prefers the publisher. One that keeps only
-//     some of the topics is read while the publisher is away, up to the first batch of which it lacks something.
+//     some of the topics is read where nobody else has the events, up to the first batch of which it lacks something.
 //  3. If nothing comes for kStall although another source lists more, the source is avoided for kShunFor. The wait
 //     doubles until something comes.
 //  4. Before a hole is passed, all sources of the log are surveyed, and none of them may have any of it. Before an
@@ -44,7 +44,7 @@ inline constexpr base::Duration kShunMax = std::chrono::minutes(10);
 
 enum class GapReason : std::uint8_t {
     expired,  // It is older than what any holder has.
-    missing,  // A holder has events before it, but it is damaged, was never copied, or is withheld.
+    missing,  // It was damaged, deleted or never copied, or is withheld.
     denied,   // No known authority had granted the topic to the publisher.
 };
 std::string_view name(GapReason reason);
@@ -196,6 +196,8 @@ private:
     void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
     // False: it must wait for a survey, or for events before it.
     [[nodiscard]] bool pass_to(const wire::Batch& batch, std::optional<GapReason> unusable);
+    // A source that has some topics of these events, and so could not be read. Null: there is none.
+    [[nodiscard]] const Source* partial_holder_of(const wire::LogId& log, const wire::Span& span);
     void report_lost(const wire::LogId& log, const wire::Span& span);
     void report_gap(const wire::LogId& log, wire::Span span, GapReason reason);
     void on_begin(Source& source, const wire::LogId& log, wire::Position position);
@@ -221,7 +223,7 @@ private:
     [[nodiscard]] bool may_pass(const wire::LogId& log, Track& track, wire::Position target,
                                 Sources::Thorough thorough);
     [[nodiscard]] bool is_surveyed(const wire::LogId& log, const Track& track);
-    [[nodiscard]] GapReason reason_of(const wire::LogId& log, wire::Position from);
+    [[nodiscard]] GapReason reason_of(const wire::LogId& log, const wire::Span& span);
     void read(const wire::LogId& log, Track& track, Source& source, std::variant<wire::Span, wire::ReadStart> what);
     void end_read(Track& track);
     // The same, and it chooses again.

@@ -147,10 +147,26 @@ bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> un
     return true;
 }
 
+// The listing of the source that is being read may be out of date.
+const Source* Subscription::partial_holder_of(const wire::LogId& log, const wire::Span& span) {
+    const std::optional<Reading>& reading = tracks_.at(log).reading;
+    const auto overlaps = [&](const wire::Span& held) { return held.from < span.to && span.from < held.to; };
+    for (const Source* source : sources_.of(log.publisher)) {
+        const auto holding = source->logs.find(log);
+        if (holding == source->logs.end() || (reading && reading->source == source->info.id)) continue;
+        if (holding->second.is_partial && std::ranges::any_of(holding->second.spans, overlaps)) return source;
+    }
+    return nullptr;
+}
+
 // What has expired before a subscription began is no gap.
 void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
     wire::LogCursor& cursor = cursor_.logs.at(log);
-    const GapReason reason = reason_of(log, span.from);
+    const Source* partial = partial_holder_of(log, span);
+    if (partial != nullptr && role_ == wire::ReaderRole::subscriber && cursor.gap_end != span.to)
+        sink_.take(Complaint{partial->info.id, "it has only some topics of the gap in log " + text_of(log) +
+                                                   "; a narrower pattern reads them"});
+    const GapReason reason = partial != nullptr ? GapReason::missing : reason_of(log, span);
     if (cursor_.is_new && cursor.done.empty() && reason == GapReason::expired)
         cursor.gap_end = span.to;
     else

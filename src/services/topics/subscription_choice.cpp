@@ -132,12 +132,13 @@ std::vector<Subscription::Offer> Subscription::offers(const wire::LogId& log, co
             all.emplace_back(source, holding, holding != nullptr ? next_of(log, *holding) : std::nullopt);
         if (offer.next && (!least || offer.next->from < least->from)) least = offer.next;
     }
-    if (!least && sources_.is_absent(log.publisher)) {
-        for (Source* source : sources) {
-            const auto part = source->is_listed ? source->logs.find(log) : source->logs.end();
-            if (part == source->logs.end() || !part->second.is_partial || least) continue;
-            if ((least = next_of(log, part->second))) all.emplace_back(source, &part->second, least);
-        }
+    for (Source* source : sources) {
+        const auto part = source->is_listed ? source->logs.find(log) : source->logs.end();
+        if (part == source->logs.end() || !part->second.is_partial) continue;
+        const auto next = next_of(log, part->second);
+        if (!next || (least && least->from <= next->from)) continue;
+        least = next;
+        all.emplace_back(source, &part->second, next);
     }
     // Nobody waits for a hole to be filled as for the next event.
     for (Offer& offer : all) {
@@ -231,9 +232,11 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
 void Subscription::report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const wire::LogCursor& cursor = cursor_.logs.at(log);
     wire::Position end;
-    for (Source* source : sources)
-        if (const Holding* holding = holding_of(*source, log); holding != nullptr && source->is_listed)
-            end = std::max(end, holding->end);
+    for (const Source* source : sources) {
+        const auto holding = source->is_listed ? source->logs.find(log) : source->logs.end();
+        if (holding != source->logs.end() && (!holding->second.is_partial || holding->second.spans.empty()))
+            end = std::max(end, holding->second.end);
+    }
     if (end <= cursor.done.end() || end <= cursor.gap_end) return;
     track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
     if (!track.is_behind) report_lost(log, {cursor.done.end(), end});
@@ -297,14 +300,17 @@ bool Subscription::may_pass(const wire::LogId& log, Track& track, wire::Position
     return is_surveyed(log, track) && std::ranges::none_of(sources_.of(log.publisher), may_have_it);
 }
 
-GapReason Subscription::reason_of(const wire::LogId& log, wire::Position from) {
-    const auto has_older = [&](Source* source) {
-        const Holding* holding = holding_of(*source, log);
-        if (holding == nullptr || holding->spans.empty()) return false;
-        const wire::Position first = holding->spans.front().from;
-        return first <= from || first.offset <= from.offset;
+GapReason Subscription::reason_of(const wire::LogId& log, const wire::Span& span) {
+    const auto should_have_it = [&](const Source* source) {
+        const auto found = source->logs.find(log);
+        if (found == source->logs.end()) return false;
+        const Holding& holding = found->second;
+        const wire::Position first = holding.spans.empty() ? holding.end : holding.spans.front().from;
+        if (holding.lost_from != wire::Position() && holding.lost_from < span.to && span.from < first) return true;
+        return !holding.is_partial && !holding.spans.empty() &&
+               (first <= span.from || first.offset <= span.from.offset);
     };
-    return std::ranges::any_of(sources_.of(log.publisher), has_older) ? GapReason::missing : GapReason::expired;
+    return std::ranges::any_of(sources_.of(log.publisher), should_have_it) ? GapReason::missing : GapReason::expired;
 }
 
 bool Subscription::has_unread(const Source& source) const {
@@ -339,7 +345,7 @@ std::vector<Awaited> Subscription::awaited() const {
     for (const auto& [id, source] : sources_.all()) {
         const auto is_only_part = [&](const auto& entry) {
             const auto track = entry.second.is_partial ? tracks_.find(entry.first) : tracks_.end();
-            return track != tracks_.end() && track->second.target < entry.second.end &&
+            return track != tracks_.end() && !entry.second.spans.empty() && track->second.target < entry.second.end &&
                    sources_.is_absent(entry.first.publisher);
         };
         const auto is_stuck = [&](const wire::LogId& log) {

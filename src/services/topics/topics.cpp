@@ -143,14 +143,18 @@ bool Topics::proves(const base::EndpointId& holder, base::ByteView ticket, const
     return grants_.cover(ticket, publisher, wire::TopicRight::publish, topic) == topics::Cover::all;
 }
 
-// What a member says that it keeps, as far as its ticket lets it.
-wire::TenantSet Topics::granted_keeps(const base::EndpointId& id, const wire::Digest& digest) {
-    if (digest.holdings.keeps.empty() || !is_in_closed_mesh(id)) return digest.holdings.keeps;
+// What a member says that it holds, as far as its ticket lets it keep that.
+wire::Holdings Topics::granted_holdings(const base::EndpointId& id, const wire::Digest& digest) {
+    wire::Holdings holdings = digest.holdings;
+    holdings.elsewhere = 0;
+    if ((holdings.keeps.empty() && holdings.retired.empty()) || !is_in_closed_mesh(id)) return holdings;
     wire::TenantSet granted;
     if (const auto ticket = wire::read_ticket(digest.ticket))
         for (const wire::TopicGrant& grant : ticket->value.topics)
             if (grant.right == wire::TopicRight::keep) granted.add(wire::tenant_of(grant.pattern));
-    return {granted.bits & digest.holdings.keeps.bits};
+    holdings.keeps.bits &= granted.bits;
+    holdings.retired.bits &= granted.bits;
+    return holdings;
 }
 
 void Topics::on_member(const base::EndpointId& id) {
@@ -162,7 +166,7 @@ void Topics::on_member(const base::EndpointId& id) {
     const wire::Digest& digest = entry->digest();
     engine_.holder().on_peer_changed(id);
     const bool is_seed = std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
-    const wire::Holdings holdings{digest.holdings.publishes, granted_keeps(id, digest)};
+    const wire::Holdings holdings = granted_holdings(id, digest);
     const std::uint64_t version = holdings.all().empty() ? 0 : base::siphash({}, digest.ticket);
     engine_.set_holder({id, holdings, digest.started_unix_ms ^ version, false, is_seed});
 }
@@ -191,7 +195,8 @@ bool Topics::is_joining() const {
 
 bool Topics::wants_to_write() const {
     const wire::Holdings& held = engine_.holdings();
-    const bool has_news = is_stale_ || finder_.has_work() || held.publishes != offered_.publishes;
+    const bool has_news =
+        is_stale_ || finder_.has_work() || held.publishes != offered_.publishes || held.retired != offered_.retired;
     return (has_news && !context_.kernel.has_left()) || !failed_.empty() || engine_.has_work();
 }
 

@@ -101,7 +101,7 @@ private:
                                       std::string_view pattern) override;
     [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
                               std::string_view topic) override;
-    [[nodiscard]] wire::TenantSet granted_keeps(const base::EndpointId& id, const wire::Digest& digest);
+    [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
     void check_keep_grants();
     void on_member(const base::EndpointId& id);

@@ -1,0 +1,120 @@
+// The only keeper of some events loses its files, or is told to keep less, after their publisher has gone for good.
+
+#include "services/topics/engine_testing.hpp"
+
+namespace grapevine::services::topics {
+namespace {
+
+class SoleKeeper : public EngineTest {
+protected:
+    void wipe() {
+        std::erase_if(keeper_.disk.files, [](const auto& file) { return file.first.find('/') != std::string::npos; });
+    }
+    void keep(wire::Patterns patterns) {
+        keeper_.config.keep = std::move(patterns);
+        restart(keeper_);
+    }
+    // As a job does that runs every night.
+    Lines read_on() {
+        const SubscriptionId id = resume(reader_, cursor_);
+        const Lines lines = read(reader_, id);
+        cursor_ = reader_.engine->cursor(id);
+        reader_.engine->unsubscribe(id);
+        return lines;
+    }
+    void purge(World::Node& node) {
+        world_.run_for(2s);
+        ASSERT_TRUE(node.engine->purge({"acme"}));
+        world_.settle(node);
+    }
+
+    World::Node& keeper_ = start({.has_disk = true, .keep = {"**"}, .retention_age = 2h});
+    World::Node &publisher_ = start(), &reader_ = start();
+    wire::Cursor cursor_{"acme/**", {}, {}};
+};
+
+TEST_F(SoleKeeper, AWipeIsAGapAcrossRestartsUntilTheEventsWouldHaveExpired) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    world_.crash(keeper_);
+    wipe();
+    world_.start(keeper_);
+    world_.run_for(2s);
+    EXPECT_NE(troubles_of(keeper_).find("have gone"), std::string::npos);
+    EXPECT_EQ(read_on(), (Lines{"missing 0..1", "caught up"}));
+    EXPECT_EQ(read_on(), (Lines{"caught up"}));
+    world_.run_for(70min);
+    restart(keeper_);
+    EXPECT_EQ(keeper_.engine->shortfall().missing, 1U);
+    EXPECT_EQ(read_all(), (Lines{"missing 0..1", "caught up"}));
+    world_.run_for(70min);
+    EXPECT_EQ(keeper_.engine->shortfall().missing, 0U);
+    EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, AWipeWhileItRunsIsAGapUntilItIsPurged) {
+    publish(publisher_, {"one"});
+    world_.run_for(2s);
+    EXPECT_EQ(read_on(), (Lines{"one", "caught up"}));
+    publish(publisher_, {"two"});
+    retire(publisher_);
+    wipe();
+    EXPECT_EQ(read_all(), (Lines{"missing 0..2", "caught up"}));
+    world_.run_for(2min);
+    restart(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"missing 1..2", "caught up"}));
+    purge(keeper_);
+    EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, AWipeHealsWhenThePublisherReturns) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    wipe();
+    restart(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"missing 0..1", "caught up"}));
+    world_.start(publisher_);
+    world_.run_for(2s);
+    retire(publisher_);
+    EXPECT_EQ(keeper_.engine->shortfall().missing, 0U);
+    EXPECT_EQ(read_on(), (Lines{"one", "caught up"}));
+}
+
+TEST_F(SoleKeeper, ItServesWhatItNoLongerKeeps) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    for (const wire::Patterns& patterns : {wire::Patterns{"acme/b"}, {"other/**"}, {}, {}}) {
+        keep(patterns);
+        EXPECT_EQ(read(reader_, subscribe(reader_, "acme/a")), (Lines{"one", "caught up"}));
+    }
+    keeper_.disk.files.erase(std::string(kStateFile));
+    restart(keeper_);
+    EXPECT_TRUE(reader_.engine->state().keepers().empty());
+    start_keeper();
+    world_.run_for(3h);
+    restart(keeper_);
+    EXPECT_TRUE(keeper_.engine->holdings().all().empty());
+    EXPECT_EQ(read_all(), (Lines{"one", "caught up"}));
+}
+
+TEST_F(SoleKeeper, ItServesWhatItNoLongerKeepsOfALogThatGoesOn) {
+    publish(publisher_, {"old"});
+    purge(publisher_);
+    keep({"acme/b"});
+    publish(publisher_, {"new"});
+    EXPECT_EQ(read(reader_, subscribe(reader_, "acme/a")), (Lines{"old", "new", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AWideReaderLearnsThatANarrowKeeperHasMore) {
+    keep({"acme/a"});
+    publish(publisher_, {"one"}, "acme/b");
+    publish(publisher_, {"two"});
+    purge(publisher_);
+    EXPECT_EQ(read_all(), (Lines{"complaint", "missing 0..2", "caught up"}));
+    retire(publisher_);
+    purge(keeper_);
+    EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+}  // namespace
+}  // namespace grapevine::services::topics
