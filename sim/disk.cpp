@@ -58,6 +58,10 @@ std::string Disk::damage_event_file(base::Rng& rng) {
     return damage_one_of(logs_.files, rng);
 }
 
+void Disk::wipe_events() {
+    std::erase_if(logs_.files, [](const auto& file) { return file.first.find('/') != std::string::npos; });
+}
+
 std::set<EventId> Disk::events() const {
     std::set<EventId> all;
     for (const auto& [path, bytes] : logs_.files) {

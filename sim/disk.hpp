@@ -27,6 +27,8 @@ public:
     // Flips a bit of a random file, cuts it short or removes it. Returns what it did; empty if there is no such file.
     std::string damage_small_file(base::Rng& rng);
     std::string damage_event_file(base::Rng& rng);
+    // Deletes the folder of the logs.
+    void wipe_events();
 
     void add_event_file(const std::string& path, base::Bytes content) { logs_.files[path] = std::move(content); }
 

@@ -75,6 +75,8 @@ constexpr std::array kOperations{
     Operation{"clone", 2, operation::clone, "", Purpose::wear},
     Operation{"damage_state", 2, operation::damage_state, "", Purpose::wear},
     Operation{"damage_events", 4, operation::damage_events, "", Purpose::wear},
+    Operation{"wipe_events", 1, operation::wipe_events, "", Purpose::wear},
+    Operation{"keep_for_a_while", 2, operation::keep_for_a_while, "", Purpose::wear},
     Operation{"fill_disk", 3, operation::fill_disk, "", Purpose::wear},
 };
 

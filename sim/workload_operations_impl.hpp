@@ -40,6 +40,8 @@ std::string restore(Workload& w, std::size_t node, base::Rng& rng);
 std::string clone(Workload& w, std::size_t node, base::Rng& rng);
 std::string damage_state(Workload& w, std::size_t node, base::Rng& rng);
 std::string damage_events(Workload& w, std::size_t node, base::Rng& rng);
+std::string wipe_events(Workload& w, std::size_t node, base::Rng& rng);
+std::string keep_for_a_while(Workload& w, std::size_t node, base::Rng& rng);
 std::string fill_disk(Workload& w, std::size_t node, base::Rng& rng);
 
 // workload_mesh.cpp

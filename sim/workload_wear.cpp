@@ -116,6 +116,30 @@ std::string damage_events(Workload& w, std::size_t node, base::Rng& rng) {
     return "an event file" + what.substr(what.find(' ')) + (restarts ? ", and it restarts" : "");
 }
 
+std::string wipe_events(Workload& w, std::size_t node, base::Rng& rng) {
+    w.member(node).has_lost_data = true;
+    w.owner().disk(node).wipe_events();
+    if (rng.chance(0.5)) return "while it runs";
+    w.restart(node, [] {});
+    return "at a restart";
+}
+
+// What it has copied meanwhile must stay readable.
+std::string keep_for_a_while(Workload& w, std::size_t node, base::Rng& rng) {
+    if (w.member(node).is_fixed || w.member(node).is_keeper || !w.world().installed(node).application.empty())
+        return "";
+    const auto keep = [&w, node](const wire::Patterns& patterns) {
+        if (w.member(node).lies) return;
+        w.member(node).is_keeper = !patterns.empty();
+        w.restart(node, [&] { w.world().installed(node).topics.keep = patterns; });
+    };
+    const base::Duration length = rng.between(1s, 20s);
+    keep({"test/**"});
+    w.hold_faults(length);
+    w.later(length, [keep] { keep({}); });
+    return "all topics" + for_so_long(length);
+}
+
 std::string fill_disk(Workload& w, std::size_t node, base::Rng& rng) {
     const base::Duration length = rng.between(1s, 45s);
     w.owner().disk(node).is_full = true;
