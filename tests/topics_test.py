@@ -389,6 +389,16 @@ def the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe(home):
         assert read()[:2] == (0, "")
 
 
+def a_hub_that_restarts_alone_has_caught_up(home):
+    with Nodes(home) as nodes:
+        hub, sensor = nodes.start("hub", "--keep", "acme/a"), nodes.start("sensor")
+        pub(sensor, "acme/a", lines(0, 3), "--copies", 1)
+        assert (hub.end(), sensor.end()) == (0, 0)
+        hub = nodes.start("hub", "--keep", "acme/a")
+        assert payloads(history(hub, "acme/a")) == lines(0, 3)
+        assert "keeps only some topics" in hub.run("topics")[1]
+
+
 def up_has_a_stream_and_each_event_is_a_trace(home):
     with cli.Program(home, "up", "--events", 20, "--console", "127.0.0.1:0", "--json") as up:
         reader = next(row["name"] for row in json.loads(up.line(60))["nodes"] if row["mesh"] == "mesh2")
@@ -411,7 +421,7 @@ if __name__ == "__main__":
              a_file_that_cannot_be_read_is_said_and_a_foreign_folder_is_left_alone,
              a_torn_tail_is_ignored_and_said, damage_is_a_gap_unless_a_keeper_has_the_events, what_has_expired_is_a_gap_only_for_a_cursor,
              three_keepers_heal_each_other, a_keeper_that_is_away_is_awaited_until_it_is_purged,
-             the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe,
+             the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe, a_hub_that_restarts_alone_has_caught_up,
              a_retry_with_an_id_is_taken_once_and_a_purge_deletes, a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes,
              an_export_that_is_interrupted_does_not_succeed, a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
              the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,

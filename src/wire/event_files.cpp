@@ -49,6 +49,32 @@ ScannedRecord skip_damage(base::ByteView data) {
     return {ScannedRecord::Kind::damaged, std::min(next, data.size() - unsure)};
 }
 
+void write_inventory(Writer& out, const LogInventory& inventory) {
+    out.varint(inventory.events.runs().size());
+    for (const Run& run : inventory.events.runs()) {
+        write(out, run.from);
+        out.varint(run.to.offset - run.from.offset);
+    }
+    write(out, inventory.floor);
+    out.varint(inventory.oldest_ms);
+    out.varint(inventory.newest_ms);
+}
+
+LogInventory read_inventory(Reader& in) {
+    RunSet events;
+    for (std::size_t left = in.count("runs", kSavedRunsMax); left > 0 && in.ok(); --left) {
+        const Position from = read_position(in);
+        const std::uint64_t count = in.u64("events");
+        if (from.epoch == 0 || from <= events.end() || from >= kBeyondAll || count == 0 || count > ~from.offset)
+            in.fail("run", "is empty, out of order or out of range");
+        else
+            events.add({from, {from.epoch, from.offset + count}, from.epoch});
+    }
+    const Position floor = read_position(in);
+    if (floor >= kBeyondAll) in.fail("floor", "is out of range");
+    return {std::move(events), floor, in.u64("oldest"), in.u64("newest")};
+}
+
 void write_kept_patterns(Writer& out, const Patterns& patterns) {
     out.varint(patterns.size());
     for (const std::string& pattern : patterns)
@@ -68,7 +94,8 @@ Patterns read_kept_patterns(Reader& in) {
 std::string segment_path(const LogId& log, const SegmentName& name) {
     std::vector<std::uint64_t> numbers{name.first.epoch, name.first.offset};
     if (name.kind == SegmentName::Kind::expired)
-        numbers.insert(numbers.end(), {name.stored_ms, name.branch_end.epoch, name.branch_end.offset});
+        numbers.insert(numbers.end(),
+                       {name.stored_ms, name.published_ms, name.branch_end.epoch, name.branch_end.offset});
     if (name.kind == SegmentName::Kind::sealed)
         numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
                                        name.filter, name.has_ids ? 1U : 0U});
@@ -90,7 +117,7 @@ std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view
         next = std::from_chars(next, end, n[i], 16).ptr + 1;
     SegmentName name{static_cast<SegmentName::Kind>(suffix - kSegmentSuffixes.begin()), n[0], {n[1], n[2]}, n[2]};
     if (name.kind == SegmentName::Kind::expired)
-        name = {name.kind, name.serial, name.first, n[2], 0, n[3], 0, 0, false, {n[4], n[5]}};
+        name = {name.kind, name.serial, name.first, n[2], 0, n[3], n[4], 0, false, {n[5], n[6]}};
     if (name.kind == SegmentName::Kind::sealed)
         name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
     const LogId log{*publisher, *tenant};
@@ -142,9 +169,7 @@ base::Bytes encode(const EventState& state) {
     body.varint(state.logs.size());
     for (const auto& [log, inventory] : state.logs) {
         write(body, log);
-        write(body, inventory.span.from);
-        write(body, inventory.span.to);
-        body.varint(inventory.newest_ms);
+        write_inventory(body, inventory);
     }
     write_kept_patterns(body, state.keep);
     write_kept_patterns(body, state.retired);
@@ -163,9 +188,8 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
         state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote")};
     }
     for (std::size_t left = in.count("logs", kSavedLogsMax); left > 0 && in.ok(); --left) {
-        LogInventory& inventory = state.logs[read_log_id(in)];
-        inventory = {{read_position(in), read_position(in)}, in.u64("stored")};
-        if (inventory.empty() || inventory.span.to >= kBeyondAll) in.fail("log", "has no valid end");
+        const LogId log = read_log_id(in);
+        state.logs[log] = read_inventory(in);
     }
     state.keep = read_kept_patterns(in);
     state.retired = read_kept_patterns(in);

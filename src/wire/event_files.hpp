@@ -11,13 +11,14 @@
 //
 //   SERIAL-EPOCH-FIRST.open                                   a segment that grows
 //   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
-//   SERIAL-EPOCH-END-STORED-BRANCH-END.expired                an empty file: all before this position has expired
+//   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired
 //
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
 // "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
 //   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
-//   list of (log, first position, end, stored u64) · list of patterns · list of retired patterns · retired at u64
+//   list of (log, list of (first position, count u64), floor, oldest u64, newest u64) ·
+//   list of patterns · list of retired patterns · retired at u64
 
 #include <cstddef>
 #include <cstdint>
@@ -35,6 +36,7 @@ inline constexpr std::size_t kRecordHeadBytes = 17;
 inline constexpr std::uint64_t kStoredMsMax = (std::uint64_t{1} << 48U) - 1;
 inline constexpr std::size_t kKnownKeepersMax = 64;
 inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
+inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Of one log; each stands for a file at least.
 
 struct SegmentName {
     enum class Kind : std::uint8_t { open, sealed, expired };
@@ -81,12 +83,11 @@ struct KnownKeeper {
     bool is_remote = false;  // It is in another mesh.
     friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
 };
-// What a node has had of one log on its disk, and has not let expire.
+// What a node has had of one log on its disk.
 struct LogInventory {
-    Span span{kBeyondAll, {}};    // From the first event to the end of the last.
-    std::uint64_t newest_ms = 0;  // When the last one was stored.
-
-    [[nodiscard]] bool empty() const { return span.to <= span.from; }
+    RunSet events{};                             // That it has not let expire. No run is coarse.
+    Position floor{};                            // All before it has expired.
+    std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 struct EventState {

@@ -113,7 +113,7 @@ void fields_of(auto& io, T& frame) {
     } else if constexpr (kIsFrame<T, LogListed>) {
         fields_of_list(io, frame.spans, 0, kListedSpansMax);
         io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial), io(frame.revision);
-        io(frame.branch_end), io(frame.lost_from);
+        io(frame.branch_end), fields_of_list(io, frame.lost, 0, kListedSpansMax);
     } else if constexpr (kIsFrame<T, ReadBatch>) {
         io.rest(frame.batch);
     } else if constexpr (kIsFrame<T, ReadTicket>) {

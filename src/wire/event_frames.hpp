@@ -96,8 +96,7 @@ struct LogListed {
     std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
     // Where the last branch ended that a restore has cut off, and that has expired here. No later batch tells of it.
     Position branch_end{};
-    // It had the events from here up to its first span, or its end, and has lost them. Zero: it lacks none of these.
-    Position lost_from{};
+    std::vector<Span> lost{};  // That it has had, has not let expire, and cannot serve. Limited as `spans`.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {

@@ -15,7 +15,7 @@ std::string purged_text(const boost::json::object& answer) {
         return text_in(answer, "node") + " no longer waits for keeper " + text_in(answer, "keeper").substr(0, 10) +
                "\n";
     return text_in(answer, "node") + " has deleted " + std::to_string(number_in(answer, "events")) +
-           " events; their publishers and other keepers still have their own copies\n";
+           " events; copies on other nodes, if there are any, stay\n";
 }
 
 int run_purge(const cli::Parsed& parsed) {

@@ -38,6 +38,7 @@ std::string awaited_words(const boost::json::object& row) {
 std::string shortfall_words(const boost::json::object& row) {
     const auto number = [&](std::string_view key) { return std::to_string(number_in(row, key)); };
     std::vector<std::string> parts;
+    if (flag_in(row, "is_partial")) parts.emplace_back("keeps only some topics");
     if (number_in(row, "missing") > 0) parts.push_back("lacks " + number("missing"));
     if (number_in(row, "under_copied") > number_in(row, "uncopied"))
         parts.push_back(number("under_copied") + " with too few copies");

@@ -237,6 +237,7 @@ json::object TopicSurvey::log_row(const wire::LogId& log, const Found& found) co
                          {"events", wire::RunSet().count_lacking(held.listed.spans)},
                          {"spans", array_of(held.listed.spans, span_object)},
                          {"bytes", held.bytes},
+                         {"is_partial", held.listed.is_partial},
                          {"missing", held.shortfall.missing},
                          {"under_copied", held.shortfall.under_copied},
                          {"uncopied", held.shortfall.uncopied},

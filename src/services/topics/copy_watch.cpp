@@ -7,6 +7,14 @@
 
 namespace grapevine::services::topics {
 
+CopyWatch::CopyWatch(const Parts& parts, AwayKeepers away)
+    : config_(parts.config),
+      port_(parts.port),
+      store_(parts.store),
+      state_(parts.state),
+      publisher_(parts.publisher),
+      away_(std::move(away)) {}
+
 void CopyWatch::look_soon() {
     if (!look_at_) look_at_ = port_.now() + kCopiesLookedAt;
 }
@@ -80,9 +88,25 @@ bool CopyWatch::add_holes(Issues& issues) {
         return events == 0;
     });
     for (const auto& [tenant, events] : by_tenant)
-        issues["holes in " + tenant] = "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
-                                       " events. It fetches them when a holder of them is there";
+        issues["holes in " + tenant] =
+            "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
+            " events. It fetches them when a holder of them is there. If their files are back, restart it";
     return !by_tenant.empty();
+}
+
+void CopyWatch::add_retired(Issues& issues) const {
+    if (state_.retired().empty()) return;
+    std::map<std::string, std::uint64_t> by_tenant;
+    for (const auto& [id, log] : store_.logs())
+        if (publisher_.copies(id) == nullptr) by_tenant[id.tenant] += log.events_from({});
+    for (const auto& [tenant, events] : by_tenant) {
+        const auto keeps_it = [&name = tenant](const auto& keeper) { return keeper.second.keeps.may_contain(name); };
+        if (events > 0 && wire::within_tenant(config_.keep, tenant).empty() &&
+            std::ranges::none_of(state_.keepers(), keeps_it))
+            issues["copies left of " + tenant] =
+                "tenant " + tenant + " has no keeper any more. This node still serves " + std::to_string(events) +
+                " of its events, but no reader waits for it while it is away. Start a keeper, or purge them";
+    }
 }
 
 void CopyWatch::on_deadline() {
@@ -93,6 +117,7 @@ void CopyWatch::on_deadline() {
                   [&](const auto& entry) { return port_.now() - entry.second.second >= kIncidentShownFor; });
     for (const auto& [subject, incident] : incidents_)
         issues[subject] = incident.first;
+    add_retired(issues);
     const bool waits = add_own_logs(issues), is_away = add_away_keepers(issues), has_holes = add_holes(issues);
     if (waits || is_away || has_holes || !incidents_.empty()) look_soon();
     for (const auto& [subject, text] : shown_)

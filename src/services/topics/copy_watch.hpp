@@ -7,6 +7,7 @@
 //  2. A keeper says so when another keeper of its tenants has been away for as long, and when it has lost events or
 //     has a hole. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
 //  3. An incident, such as a damaged file, is shown for kIncidentShownFor.
+//  4. A node says so when it has copies of a tenant that neither it nor any known node keeps now.
 //
 // It looks every kCopiesLookedAt, and only while one of these may hold.
 
@@ -28,9 +29,14 @@ inline constexpr base::Duration kCopiesLookedAt = std::chrono::seconds(5);
 class CopyWatch {
 public:
     using AwayKeepers = std::function<std::vector<base::EndpointId>()>;  // Of the tenants that this node keeps.
-    // The references outlive this.
-    CopyWatch(Port& port, Store& store, const Publisher& publisher, AwayKeepers away)
-        : port_(port), store_(store), publisher_(publisher), away_(std::move(away)) {}
+    struct Parts {                                                       // All outlive this.
+        const Config& config;
+        Port& port;
+        Store& store;
+        const StateFile& state;
+        const Publisher& publisher;
+    };
+    CopyWatch(const Parts& parts, AwayKeepers away);
 
     // Something has changed that may make one of the rules hold.
     void look_soon();
@@ -50,13 +56,16 @@ private:
         base::TimePoint since;
     };
 
+    void add_retired(Issues& issues) const;
     // Each returns whether to look again.
     bool add_own_logs(Issues& issues) const;
     bool add_away_keepers(Issues& issues);
     bool add_holes(Issues& issues);
 
+    const Config& config_;
     Port& port_;
     Store& store_;
+    const StateFile& state_;
     const Publisher& publisher_;
     AwayKeepers away_;
     std::map<wire::LogId, Hole> holes_;

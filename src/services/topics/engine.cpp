@@ -41,7 +41,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
           {config_, port, links_, store_, state_, publisher_, counters_}, self_,
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
       keeper_(port, store_, holder_, counters_),
-      watch_(port, store_, publisher_, [this] { return away_keepers(config_.keep); }),
+      watch_({config_, port, store_, state_, publisher_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}) {
     for (const std::string& pattern : config_.keep)
         holdings_.keeps.add(wire::tenant_of(pattern));
@@ -93,16 +93,13 @@ void Engine::on_loaded() {
 void Engine::retire_unkept() {
     std::map<std::string, std::uint64_t> oldest_ms;
     for (const auto& [id, log] : store_.logs()) {
-        if (id.publisher == self_ || !log.oldest_ms) continue;
-        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, *log.oldest_ms).first->second;
-        oldest = std::min(oldest, *log.oldest_ms);
+        if (id.publisher == self_) continue;
+        std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, log.inventory.oldest_ms).first->second;
+        oldest = std::min(oldest, log.inventory.oldest_ms);
     }
     state_.set_keep(config_.keep, oldest_ms);
-    for (const std::string& pattern : state_.retired()) {
+    for (const std::string& pattern : state_.retired())
         holdings_.retired.add(wire::tenant_of(pattern));
-        port_.report(Warning{"this node no longer keeps all of '" + pattern +
-                             "'; it serves the copies that it has until they expire or are purged"});
-    }
 }
 
 void Engine::update_holdings() {
@@ -137,6 +134,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
         holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
     if (change == revised && log.id.publisher != self_) watch_.on_copy_changed(log);
+    if (change == expired && !holdings_.retired.empty()) watch_.look_soon();
     if (!keeping_) return;
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);

@@ -211,7 +211,7 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
 // A copy that has grown since its patterns were retired has only a part of these.
 Cover Holder::cover_of(const Reader& reader, const Log& log) const {
     if (log.id.publisher == self_) return Cover::all;
-    const bool has_retired = log.oldest_ms.value_or(0) <= state_.retired_ms();
+    const bool has_retired = log.inventory.oldest_ms <= state_.retired_ms();
     const bool has_grown = log.copy != wire::CopyState::idle || log.inventory.newest_ms > state_.retired_ms();
     bool has_any = false, has_all = true;
     for (const std::string& pattern : wire::within_tenant(reader.open->patterns, log.id.tenant)) {
@@ -231,7 +231,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     if (cover == Cover::none) return;
     wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
     listed.branch_end = log.branch_end(log.floor);
-    listed.lost_from = log.lost_from();
+    listed.lost = log.lost().spans(wire::kListedSpansMax);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Or readers would wait for the disk.
         cut(listed.spans, listed.end);
@@ -262,9 +262,7 @@ void Holder::describe(LinkId link, const Reader& inspector, const Log& log) {
         };
         if (read == reader.read_of.end() || std::ranges::none_of(reader.open->patterns, is_visible)) continue;
         turn_page();
-        const std::uint64_t end = log.end.offset;
-        page.readers.push_back(
-            {reader.peer, reader.open->role, end - std::min(end, reader.reads.at(read->second).at.offset)});
+        page.readers.push_back({reader.peer, reader.open->role, log.events_from(reader.reads.at(read->second).at)});
     }
     links_.send(link, page);
 }

@@ -8,6 +8,12 @@
 
 namespace grapevine::services::topics {
 
+namespace {
+
+constexpr std::uint64_t kUnknownTime = ~std::uint64_t{0} - 1;  // Only a wire::ReadStart::ago() is later.
+
+}  // namespace
+
 bool Holder::is_before_start(const Read& read, std::uint64_t stored_ms, std::uint64_t published_ms) const {
     return state_.own_time(stored_ms) < read.stored_before_ms && published_ms < read.published_before_ms;
 }
@@ -19,7 +25,8 @@ void Holder::begin_seeking(Read& read, const wire::ReadStart& start) {
     read.stored_before_ms = state_.now_ms() - std::min(state_.now_ms(), start.older_than_ms);
     const Log* log = store_.find(read.log);
     if (log == nullptr) return;
-    if (log->tombstone && is_before_start(read, log->tombstone->stored_ms, 0)) read.sent = log->floor;
+    if (log->tombstone && is_before_start(read, log->tombstone->stored_ms, log->tombstone->published_ms))
+        read.sent = log->floor;
     for (const Extent& extent : log->extents) {
         const Segment& segment = log->segments.at(extent.segment);
         if (!is_before_start(read, segment.stored_ms, segment.published_ms)) break;
@@ -117,6 +124,10 @@ void Holder::send_end(LinkId link, Reader& reader, std::uint64_t number, wire::P
     Read& read = reader.reads.at(number);
     if (read.is_seeking) {
         if (!read.proof.empty()) links_.send_batch(link, number, read.proof);
+        // Of lost events only the age is known, so no start by a time passes them.
+        const Log* log = store_.find(read.log);
+        if (log != nullptr && is_before_start(read, log->inventory.newest_ms, kUnknownTime))
+            read.sent = std::max(read.sent, log->inventory.events.end());
         links_.send(link, wire::ReadBegin{number, read.sent});
         return end_read(reader, number);
     }

@@ -78,18 +78,40 @@ void Log::rebuild_extents() {
 void Log::note_stored(const wire::Span& span, std::uint64_t stored_ms) {
     const wire::Position from = std::max(span.from, floor);
     if (span.to <= from) return;
-    inventory.span = {std::min(inventory.span.from, from), std::max(inventory.span.to, span.to)};
+    if (inventory.events.empty() || stored_ms < inventory.oldest_ms) inventory.oldest_ms = stored_ms;
     inventory.newest_ms = std::max(inventory.newest_ms, stored_ms);
+    inventory.events.add({from, span.to, from.epoch});
+}
+
+void Log::expire(wire::Position until) {
+    floor = until;
+    extents.erase(extents.begin(), std::ranges::upper_bound(extents, floor, {}, &Extent::to));
+    if (!extents.empty() && extents.front().from < floor) rebuild_extents();
+    inventory.events.remove({{}, floor});
+    if (inventory.events.empty())
+        inventory.oldest_ms = inventory.newest_ms;
+    else if (!extents.empty() && extents.front().from <= inventory.events.runs().front().from)
+        inventory.oldest_ms = segments.at(extents.front().segment).stored_ms;
 }
 
 std::optional<wire::Span> Log::oldest() const {
     if (!extents.empty()) return wire::Span{extents.front().from, extents.front().to};
-    return inventory.empty() ? std::nullopt : std::optional(inventory.span);
+    if (inventory.events.empty()) return std::nullopt;
+    return wire::Span{inventory.events.runs().front().from, inventory.events.end()};
 }
 
-wire::Position Log::lost_from() const {
-    const bool has_first = !extents.empty() && extents.front().previous_end() <= inventory.span.from;
-    return inventory.empty() || has_first ? wire::Position() : inventory.span.from;
+wire::RunSet Log::lost() const {
+    wire::RunSet all;
+    for (const wire::Run& run : inventory.events.runs()) {
+        wire::Position from = run.from;
+        for (const Extent* next = extent_after(from); next != nullptr && next->from < run.to;
+             next = extent_after(from)) {
+            all.add({from, next->from, from.epoch});
+            from = next->to;
+        }
+        all.add({from, run.to, from.epoch});
+    }
+    return all;
 }
 
 const Extent* Log::extent_after(wire::Position position) const {
@@ -112,8 +134,11 @@ std::vector<wire::Span> Log::spans() const {
 // A branch has ended where the offsets go back.
 wire::Position Log::branch_end(wire::Position until) const {
     wire::Position found = tombstone ? tombstone->branch_end : wire::Position(), last = floor;
-    for (auto extent = extents.begin(); extent != extents.end() && last <= until; last = (extent++)->to)
-        if (extent->from.offset < last.offset) found = last;
+    wire::RunSet all = inventory.events;
+    for (const Extent& extent : extents)
+        all.add(extent);
+    for (auto run = all.runs().begin(); run != all.runs().end() && last <= until; last = (run++)->to)
+        if (run->from.offset < last.offset) found = last;
     return found;
 }
 
@@ -138,10 +163,13 @@ wire::RunSet Log::done() const {
 std::uint64_t Log::missing() const {
     std::optional<std::uint64_t> reached;
     if (!extents.empty()) reached = extents.front().from.offset;
-    if (lost_from() != wire::Position()) reached = lost_from().offset;
     if (floor != wire::Position()) reached = floor.offset;
-    const wire::RunSet all = done();
+    wire::RunSet all = done();
     std::uint64_t events = 0;
+    for (const wire::RunSet gone = lost(); const wire::Run& run : gone.runs()) {
+        events += run.to.offset - run.from.offset;
+        all.add(run);
+    }
     const auto add_until = [&](wire::Position until) {
         if (reached && !all.reaches(until)) events += until.offset - std::min(until.offset, *reached);
     };

@@ -88,8 +88,10 @@ struct Log {
     // Takes the place of what the extents have there.
     void put(const Extent& extent);
     void rebuild_extents();
-    // It has had these events on its disk.
+    // It has had these events, which are of one epoch, on its disk.
     void note_stored(const wire::Span& span, std::uint64_t stored_ms);
+    // Raises the floor.
+    void expire(wire::Position until);
     // What expires next: the first extent, or else what it has lost. Nothing: all has expired.
     [[nodiscard]] std::optional<wire::Span> oldest() const;
     // The first that ends after this position. Null: there is none.
@@ -100,13 +102,13 @@ struct Log {
     [[nodiscard]] std::vector<wire::Span> spans() const;
     // As in wire::LogListed, if all before `until` has expired.
     [[nodiscard]] wire::Position branch_end(wire::Position until) const;
-    // As in wire::LogListed.
-    [[nodiscard]] wire::Position lost_from() const;
+    // The events of its inventory that no extent has.
+    [[nodiscard]] wire::RunSet lost() const;
     // The first batch that readers do not get before it is on disk (publisher.hpp, rule 5). Null: there is none.
     [[nodiscard]] const UnwrittenBatch* first_withheld() const;
     // What need not be fetched: that which is complete, or has expired.
     [[nodiscard]] wire::RunSet done() const;
-    // How many events it lacks, from the first that it has had.
+    // How many events it has lost, or lacks between those that it has had.
     [[nodiscard]] std::uint64_t missing() const;
     // How many events it has from this position on.
     [[nodiscard]] std::uint64_t events_from(wire::Position position) const;

@@ -61,15 +61,16 @@ void Publisher::read_id_file() {
 
 bool Publisher::on_disk(const DiskResult& result) {
     if (result.number != id_read_) return false;
-    const std::string tenant = id_files_.front().first;
+    const auto [tenant, serial] = id_files_.front();
     id_files_.pop_front();
     OwnLog& own = logs_.at(tenant);
+    const Segment* segment = own.log->segment(serial);
     std::vector<std::tuple<std::string_view, wire::Position, std::uint64_t>> found;
     for (base::ByteView rest = result.data; !rest.empty();) {
         const wire::ScannedRecord record = wire::scan_record(own.log->id, rest, rest.size());
         rest = rest.subspan(record.bytes);
         const auto batch = wire::read_batch(own.log->id, record.content);
-        if (!batch) continue;
+        if (!batch || (segment != nullptr && batch->end() > segment->end())) continue;  // Of a write that failed.
         for (const wire::BatchEvent& event :
              wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
             if (const std::string_view id = wire::id_of(event); !id.empty())
@@ -78,7 +79,7 @@ bool Publisher::on_disk(const DiskResult& result) {
     }
     for (const auto& [id, position, stored_ms] : found | std::views::reverse)
         if (!own.ids.add_oldest(id, position, stored_ms)) {
-            std::erase_if(id_files_, [&](const auto& file) { return file.first == tenant; });
+            std::erase_if(id_files_, [&](const auto& file) { return file.first == own.log->id.tenant; });
             break;
         }
     read_id_file();

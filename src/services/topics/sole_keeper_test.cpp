@@ -90,10 +90,12 @@ TEST_F(SoleKeeper, ItServesWhatItNoLongerKeeps) {
     keeper_.disk.files.erase(std::string(kStateFile));
     restart(keeper_);
     EXPECT_TRUE(reader_.engine->state().keepers().empty());
+    world_.run_for(10s);
+    EXPECT_NE(troubles_of(keeper_).find("has no keeper any more"), std::string::npos);
     start_keeper();
-    world_.run_for(3h);
-    restart(keeper_);
-    EXPECT_TRUE(keeper_.engine->holdings().all().empty());
+    world_.run_for(10s);
+    EXPECT_EQ(troubles_of(keeper_), "");
+    retire(keeper_);
     EXPECT_EQ(read_all(), (Lines{"one", "caught up"}));
 }
 
@@ -114,6 +116,93 @@ TEST_F(SoleKeeper, AWideReaderLearnsThatANarrowKeeperHasMore) {
     retire(publisher_);
     purge(keeper_);
     EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, ItKnowsWhatItKeptAfterAStartWithoutItsDiskOrItsState) {
+    publish(publisher_, {"old"});
+    world_.run_for(2s);
+    keep({"acme/b"});
+    publish(publisher_, {"new"}, "acme/b");
+    retire(publisher_);
+    auto disk = keeper_.disk.files;
+    wipe();
+    restart(keeper_);
+    EXPECT_EQ(read(reader_, subscribe(reader_, "acme/a", wire::ReadStart::ago(600'000))),
+              (Lines{"missing 0..2", "caught up"}));
+    EXPECT_EQ(read(reader_, subscribe(reader_, "acme/b", wire::ReadStart::ago(0))), (Lines{"caught up"}));
+    keeper_.disk.files.merge(disk);
+    for (int round = 0; round < 2; ++round) {
+        restart(keeper_);
+        EXPECT_EQ(read(reader_, subscribe(reader_, "acme/a")), (Lines{"old", "caught up"}));
+        keeper_.disk.files.erase(std::string(kStateFile));
+    }
+}
+
+TEST_F(SoleKeeper, OtherPatternsDeleteNoPartOfABatch) {
+    keep({"acme/a"});
+    for (const std::string_view topic : {"acme/a", "acme/b"})
+        ASSERT_TRUE(publisher_.engine->publish(topic, {}, base::as_bytes(topic), {}));
+    world_.settle(publisher_);
+    world_.run_for(2s);
+    keep({"acme/b"});
+    retire(publisher_);
+    for (const std::string topic : {"acme/a", "acme/b"}) {
+        keep({topic});
+        EXPECT_EQ(read(reader_, subscribe(reader_, topic)), (Lines{topic, "caught up"}));
+    }
+}
+
+TEST_F(SoleKeeper, ItMissesTheFileOfABranchThatARestoreCutOff) {
+    publish(publisher_, {"first"});
+    const auto backup = publisher_.disk.files;
+    restart(publisher_);
+    publish(publisher_, {"cut off"});
+    retire(publisher_);
+    publisher_.disk.files = backup;
+    world_.start(publisher_);
+    world_.run_for(2s);
+    publish(publisher_, {"last"});
+    world_.run_for(2s);
+    keeper_.disk.files.erase(path_with(keeper_, "cut off"));
+    restart(keeper_);
+    EXPECT_EQ(keeper_.engine->shortfall().missing, 1U);
+    EXPECT_EQ(read_on(), (Lines{"first", "last", "missing 1..2", "caught up"}));
+    EXPECT_EQ(read_on(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, WhatItHasPurgedStaysAGapForACursor) {
+    EXPECT_EQ(read_on(), (Lines{"caught up"}));
+    publish(publisher_, {"unread"});
+    retire(publisher_);
+    auto backup = keeper_.disk.files;
+    purge(keeper_);
+    world_.run_for(1s);
+    keeper_.disk.files.merge(backup);
+    keep({});
+    EXPECT_TRUE(path_with(keeper_, "unread").starts_with(kSetAsideFolder));
+    wipe();
+    restart(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"expired 0..1", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AReaderFromATimeGetsWhatThePublisherHasLetExpire) {
+    cursor_.start = wire::ReadStart::at_time(publisher_.unix_ms());
+    publish(publisher_, {"one"});
+    purge(publisher_);
+    retire(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"incomplete"}));
+    world_.start(keeper_);
+    world_.run_for(2s);
+    EXPECT_EQ(read_on(), (Lines{"one", "caught up"}));
+}
+
+TEST_F(SoleKeeper, APurgeMakesRoomOnAFullDisk) {
+    publish(publisher_, {"one"});
+    world_.run_for(2s);
+    keeper_.is_disk_full = true;
+    publish(publisher_, {"two"});
+    purge(keeper_);
+    EXPECT_EQ(keeper_.engine->counters().segments_expired, 1U);
 }
 
 }  // namespace

@@ -42,8 +42,8 @@ inline constexpr base::Duration kReturnPatience = std::chrono::minutes(5);   // 
 
 // One log, as one source has listed it.
 struct Holding {
-    std::vector<wire::Span> spans{};
-    wire::Position end{}, branch_end{}, lost_from{};
+    std::vector<wire::Span> spans{}, lost{};
+    wire::Position end{}, branch_end{};
     wire::CopyState state = wire::CopyState::idle;
     bool is_partial = false;
     std::uint64_t revision = 0;

@@ -80,7 +80,8 @@ void StateFile::set_keep(const wire::Patterns& keep, const std::map<std::string,
         if (has_unkept(pattern, now_ms())) retire(pattern);
     // Copies that no pattern explains were brought here by hand, or the file was lost.
     for (const auto& [tenant, time] : oldest_ms)
-        if (wire::within_tenant(keep, tenant).empty() && wire::within_tenant(state_.retired, tenant).empty())
+        if (has_file_ ? wire::within_tenant(keep, tenant).empty() && wire::within_tenant(state_.retired, tenant).empty()
+                      : !wire::covers(keep, tenant + "/**"))
             retire(tenant + "/**");
     if (state_.retired.size() > wire::kPatternsMax) state_.retired = {"**"};
 }

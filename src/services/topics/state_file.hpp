@@ -9,8 +9,8 @@
 //  2. It begins at a random time. So the times in files of another node are recognised, and count as the present.
 //  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or keeps nothing any more.
 //     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
-//  4. The names of the files are the only index, so one that is deleted from either end of a log would leave no trace.
-//     Each save therefore has an *inventory* of the logs, with about 65 bytes for each. The file is beside their
+//  4. The names of the files are the only index, so one that is deleted might leave no trace.
+//     Each save therefore has an *inventory* of the logs, with about 80 bytes for each. The file is beside their
 //     folder, so it also tells if all of that is deleted, or its disk is not mounted.
 //  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
 //  6. Patterns that the node keeps no more are *retired*. It serves their copies for as long as it has any.

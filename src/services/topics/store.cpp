@@ -46,7 +46,7 @@ void Store::forget_if_empty(const wire::LogId& id) {
     const auto found = logs_.find(id);
     if (found == logs_.end() || id.publisher == self_) return;
     Log& log = found->second;
-    if (!log.segments.empty() || log.tombstone || !log.inventory.empty()) return;
+    if (!log.segments.empty() || log.tombstone || !log.inventory.events.empty()) return;
     if (log.suspects > 0 || log.copy != wire::CopyState::idle) return;
     if (log.error) port_.report(LogTrouble{text_of(id), ""});
     topics_counted_ -= log.topics.size();
@@ -191,8 +191,10 @@ void Store::on_written(Log& log, const DiskResult& result) {
     if (log.error) {
         if (log.error->code != base::ErrorCode::exhausted) log.error->code = base::ErrorCode::failed;
         if (!retry_at_) retry_at_ = port_.now() + kDiskRetry;
-        if (log.error->code == base::ErrorCode::failed && segment.written > 0) return write_elsewhere(log);
-        return listener_.on_changed(log, Change::failed);
+        const bool is_file_at_fault = log.error->code == base::ErrorCode::failed && segment.written > 0;
+        if (segment.written > 0) write_elsewhere(log);  // On a full disk too, or the file could not expire.
+        if (log.purge_until > log.floor) purge(log);
+        return is_file_at_fault ? void() : listener_.on_changed(log, Change::failed);
     }
     ++counters_.syncs;
     const UnwrittenBatch& last = log.tail.at(batches - 1);

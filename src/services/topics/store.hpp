@@ -6,8 +6,7 @@
 // Writing (store.cpp)
 //  1. A batch can be read as soon as it is appended, from memory until it is written.
 //  2. A log has one write under way, with all that has gathered since the last one. Each write is synced. One that
-//     fails is repeated every kDiskRetry, and the log takes nothing new meanwhile. If the file has gone, a new one
-//     takes its place.
+//     fails is repeated every kDiskRetry, and the log takes nothing new meanwhile. It goes into a new file then.
 //  3. A new segment begins at a new epoch, a hole or another ticket, and when a sixteenth of the tenant's retention has
 //     passed since the last one began, in bytes or in time.
 //
@@ -164,6 +163,7 @@ private:
     void index(Log& log);
     void retire_unused(Log& log);
     [[nodiscard]] static bool can_expire(const Log& log);
+    [[nodiscard]] std::uint64_t last_published_ms(const Log& log, wire::Position floor) const;
     void expire_to(Log& log, wire::Position floor);
     void make_room(const std::string& tenant);
     void expire_old();
@@ -175,6 +175,7 @@ private:
     void add_file(const std::string& path, std::uint64_t bytes);
     void load_next();
     void finish_loading();
+    void set_aside_expired(Log& log);
     void look_for_lost_files(const wire::LogId& id, const wire::LogInventory& had);
     void retry_load(const base::Error& error);
 

@@ -27,7 +27,7 @@ void Store::account(Log& log) {
 
 void Store::index(Log& log) {
     std::optional<std::uint64_t> oldest_ms;
-    if (!log.inventory.empty()) oldest_ms = log.inventory.newest_ms;
+    if (!log.inventory.events.empty()) oldest_ms = log.inventory.newest_ms;
     if (!log.extents.empty()) oldest_ms = state_.own_time(log.segments.at(log.extents.front().segment).stored_ms);
     if (oldest_ms == log.oldest_ms) return;
     auto& by_age = tenants_.at(log.id.tenant).by_age;
@@ -39,7 +39,7 @@ void Store::index(Log& log) {
     expire_at_ = base::earliest(expire_at_, port_.now() + std::chrono::milliseconds(left_ms));
 }
 
-// A segment that others replace goes only when these are on disk.
+// A segment that others replace goes only when these are on disk. If they omit topics, it may have those, and stays.
 void Store::retire_unused(Log& log) {
     std::set<std::uint64_t> used;
     for (const Extent& extent : log.extents)
@@ -50,6 +50,10 @@ void Store::retire_unused(Log& log) {
         const bool has_expired = segment.end() <= log.floor;
         if (used.contains(segment.serial) || segment.written < segment.bytes) return false;
         if (!has_expired && (segment.is_unreadable || !log.tail.empty())) return false;
+        const auto omits_topics = [&](const Extent& other) {
+            return other.from < segment.end() && segment.first < other.to && log.segments.at(other.segment).filter != 0;
+        };
+        if (!has_expired && !segment.is_damaged && std::ranges::any_of(log.extents, omits_topics)) return false;
         const std::string path = wire::segment_path(log.id, segment);
         if (segment.is_damaged || segment.is_unreadable)
             submit(Purpose::other, {.kind = DiskOp::Kind::rename, .to = std::string(kSetAsideFolder) + '/' + path}, log,
@@ -70,9 +74,19 @@ bool Store::can_expire(const Log& log) {
     return log.oldest() && log.oldest()->to <= log.first_unwritten();
 }
 
+// Of the events before `floor`. Those that were lost count as new, so that a reader from a time does not skip them.
+std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) const {
+    std::uint64_t last_ms = log.segments.empty() || !log.lost().empty() ? port_.unix_ms() : 0;
+    if (log.tombstone) last_ms = std::max(last_ms, log.tombstone->published_ms);
+    for (const auto& [serial, segment] : log.segments)
+        if (segment.first < floor) last_ms = std::max(last_ms, segment.published_ms);
+    return last_ms;
+}
+
 // The tombstone comes first, so that a crash does not make the log forget its end.
 void Store::expire_to(Log& log, wire::Position floor) {
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
+    tombstone.published_ms = last_published_ms(log, floor);
     tombstone.branch_end = log.branch_end(floor);
     if (log.tombstone)
         submit(Purpose::tombstone, {.kind = DiskOp::Kind::rename, .to = wire::segment_path(log.id, tombstone)}, log,
@@ -81,11 +95,7 @@ void Store::expire_to(Log& log, wire::Position floor) {
         submit(Purpose::other, {DiskOp::Kind::write}, log, tombstone);
     expired_logs_ += !log.tombstone && log.segments.empty() && log.id.publisher != self_ ? 1U : 0U;
     log.tombstone = tombstone;
-    log.floor = floor;
-    log.extents.erase(log.extents.begin(), std::ranges::upper_bound(log.extents, floor, {}, &Extent::to));
-    if (!log.extents.empty() && log.extents.front().from < floor) log.rebuild_extents();
-    log.inventory.span.from = log.extents.empty() ? floor : log.extents.front().from;
-    if (log.inventory.empty()) log.inventory = {};
+    log.expire(floor);
     retire_unused(log);
     listener_.on_changed(log, Change::expired);
 }
@@ -94,7 +104,13 @@ void Store::purge(Log& log) {
     topics_counted_ -= std::exchange(log.topics, {}).size();
     Segment* last = log.segment(log.last_serial);
     if (last != nullptr && last->end() <= log.purge_until) last->is_growing = false;
-    if (log.floor < log.purge_until && log.purge_until <= log.first_unwritten()) expire_to(log, log.purge_until);
+    // On a full disk the rest can be written only when the files before it have gone.
+    wire::Position until = log.purge_until;
+    if (const wire::Position unwritten = log.first_unwritten(); unwritten < until) {
+        const auto next = std::ranges::upper_bound(log.extents, unwritten, {}, &Extent::to);
+        until = next == log.extents.begin() ? log.floor : std::prev(next)->to;
+    }
+    if (log.floor < until) expire_to(log, until);
 }
 
 void Store::make_room(const std::string& name) {
@@ -154,7 +170,7 @@ void Store::lower_floor(Log& log) {
 void Store::forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go) {
     std::vector<std::pair<std::uint64_t, wire::LogId>> candidates;
     for (const auto& [id, log] : logs_)
-        if (has_only_tombstone(log) && log.inventory.empty() && log.copy == wire::CopyState::idle && may_go(id))
+        if (has_only_tombstone(log) && log.inventory.events.empty() && log.copy == wire::CopyState::idle && may_go(id))
             candidates.emplace_back(state_.own_time(log.tombstone->stored_ms), id);
     std::ranges::sort(candidates);
     candidates.resize(candidates.size() - std::min(candidates.size(), keep));

@@ -86,7 +86,8 @@ void Store::load_next() {
 StateFile::Inventory Store::inventory() const {
     StateFile::Inventory all;
     for (const auto& [id, log] : logs_)
-        if (!log.inventory.empty() && all.size() < wire::kSavedLogsMax) all.emplace_hint(all.end(), id, log.inventory);
+        if ((!log.inventory.events.empty() || log.tombstone) && all.size() < wire::kSavedLogsMax)
+            all.emplace_hint(all.end(), id, log.inventory)->second.floor = log.floor;
     return all;
 }
 
@@ -95,16 +96,31 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     const auto found = find_or_add(id);
     if (!found) return;
     Log& log = **found;
-    const wire::Span present = log.inventory.span;
-    // If events have expired since the save, it does not tell where the rest began.
-    const bool is_outdated = had.span.from < log.floor && !log.inventory.empty();
-    log.note_stored({is_outdated ? present.from : had.span.from, had.span.to}, state_.own_time(had.newest_ms));
-    if (log.inventory.span == present) return;
-    log.end = std::max(log.end, had.span.to);
-    log.highest_epoch = std::max(log.highest_epoch, had.span.to.epoch);
+    if (log.segments.empty() && log.floor < had.floor) expire_to(log, had.floor);
+    const wire::RunSet present = log.inventory.events;
+    for (const wire::Run& run : had.events.runs())
+        log.note_stored({run.from, run.to}, state_.own_time(had.oldest_ms));
+    log.inventory.newest_ms = std::max(log.inventory.newest_ms, had.newest_ms);
+    if (log.inventory.events.empty()) log.inventory.oldest_ms = had.newest_ms;
+    log.end = std::max({log.end, log.floor, had.events.end()});
+    log.highest_epoch = std::max(log.highest_epoch, log.end.epoch);
+    if (log.inventory.events == present) return;
     index(log);
     const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // That is said already.
     if (std::ranges::none_of(log.segments, is_unreadable)) note_damage(log, "files with some of its events have gone");
+}
+
+// A crash has interrupted their removal, or somebody has put a backup there.
+void Store::set_aside_expired(Log& log) {
+    std::size_t files = 0;
+    for (auto& [serial, segment] : log.segments) {
+        if (segment.end() > log.floor) continue;
+        segment.is_damaged = true;
+        ++files;
+    }
+    if (files > 0)
+        warn(log.id, std::to_string(files) + " files have only events that had expired or were purged, and move to " +
+                         std::string(kSetAsideFolder) + ". To restore them, delete the log's .expired file first");
 }
 
 void Store::finish_loading() {
@@ -130,6 +146,7 @@ void Store::finish_loading() {
         }
         expired_logs_ += has_only_tombstone(log) ? 1U : 0U;
         log.rebuild_extents();
+        set_aside_expired(log);
         retire_unused(log);
     }
     for (const auto& [id, had] : before)

@@ -230,7 +230,7 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
     holding.branch_end = listed.branch_end;
-    holding.lost_from = listed.lost_from;
+    holding.lost = std::move(listed.lost);
     holding.state = listed.state;
     holding.is_partial = listed.is_partial || cover == Cover::part;
     source.has_partial = source.has_partial || holding.is_partial;

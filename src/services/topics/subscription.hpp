@@ -218,7 +218,8 @@ private:
     [[nodiscard]] int rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival) const;
     void check_stall(Track& track, const std::vector<Offer>& offers);
     void report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
-    void report_lost_branch(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void report_lost_branch(const Gap& gap, Track& track);
     // Rule 4.
     [[nodiscard]] bool may_pass(const wire::LogId& log, Track& track, wire::Position target,
                                 Sources::Thorough thorough);

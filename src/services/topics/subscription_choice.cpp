@@ -81,8 +81,9 @@ void Subscription::choose_start(const wire::LogId& log, Track& track, const std:
     for (Source* source : sources) {
         const bool is_preferred = (source->info.id == log.publisher) == prefers_publisher;
         if (is_preferred && source->state == Source::State::listing && !source->is_given_up) return;
-        if (source->is_listed && holding_of(*source, log) != nullptr && (best == nullptr || is_preferred))
-            best = source;
+        // A keeper of some topics has the heads of all batches. It needs the grant for all to move the cursor.
+        const bool can_tell = source->is_listed && source->logs.contains(log) && cover_of(*source, log) == Cover::all;
+        if (can_tell && (best == nullptr || is_preferred)) best = source;
     }
     track.is_behind = best != nullptr;
     if (best == nullptr || track.reading) return;
@@ -215,7 +216,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
         track.blocked_at.reset();
     track.is_behind = least || track.blocked_at;
     if (!track.is_behind) report_lost_end(log, track, sources);
-    if (!track.is_behind && role_ == wire::ReaderRole::subscriber) report_lost_branch(log, track, sources);
+    if (!track.is_behind && role_ == wire::ReaderRole::subscriber) report_lost_branches(log, track, sources);
     if (all.empty() || all.front().rank == kUnfit || track.blocked_at) {
         track.stall_at.reset();
         return end_read(track);
@@ -242,25 +243,36 @@ void Subscription::report_lost_end(const wire::LogId& log, Track& track, const s
     if (!track.is_behind) report_lost(log, {cursor.done.end(), end});
 }
 
-// A holder's word counts only between events that were read. A hole before the events of a batch has been reported.
-void Subscription::report_lost_branch(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
-    wire::LogCursor& cursor = cursor_.logs.at(log);
-    for (Source* source : sources) {
-        const Holding* holding = holding_of(*source, log);
-        const wire::Position end = holding != nullptr && source->is_listed ? holding->branch_end : wire::Position();
-        if (end <= cursor.branch_end || end >= cursor.done.end() || end.offset == 0 || cursor.done.reaches(end))
-            continue;
-        const wire::Span hole = cursor.done.hole_at({end.epoch, end.offset - 1});
-        const auto is_later_in_hole = [&](wire::Position missing) { return end <= missing && missing <= hole.to; };
-        if (std::ranges::any_of(cursor.done.missing_ends(), is_later_in_hole)) continue;
-        track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
-        if (track.is_behind) return;
-        if (!cursor_.is_new && hole.from != wire::Position()) {
-            ++counters_.gaps;
-            sink_.take(Gap{log, {hole.from, end}, GapReason::expired}, cursor);
-        }
-        cursor.branch_end = end;
+void Subscription::report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
+    std::vector<Gap> gaps;
+    for (const Source* source : sources) {
+        const auto found = source->is_listed ? source->logs.find(log) : source->logs.end();
+        if (found == source->logs.end()) continue;
+        const Holding& holding = found->second;
+        for (const wire::Span& span : holding.lost)
+            gaps.push_back({log, span, GapReason::missing});
+        if (holding.branch_end != wire::Position()) gaps.push_back({log, {{}, holding.branch_end}, GapReason::expired});
     }
+    std::ranges::stable_sort(gaps, {}, [](const Gap& gap) { return gap.span.to; });
+    for (const Gap& gap : gaps)
+        if (!track.is_behind) report_lost_branch(gap, track);
+}
+
+// A holder's word counts only before events that were read. A hole before the events of a batch has been reported.
+void Subscription::report_lost_branch(const Gap& gap, Track& track) {
+    wire::LogCursor& cursor = cursor_.logs.at(gap.log);
+    const wire::Position end = gap.span.to;
+    if (end <= cursor.branch_end || end >= cursor.done.end() || end.offset == 0 || cursor.done.reaches(end)) return;
+    const wire::Span hole = cursor.done.hole_at({end.epoch, end.offset - 1});
+    const auto is_later_in_hole = [&](wire::Position missing) { return end <= missing && missing <= hole.to; };
+    if (std::ranges::any_of(cursor.done.missing_ends(), is_later_in_hole)) return;
+    track.is_behind = !may_pass(gap.log, track, end, Sources::Thorough::yes);
+    if (track.is_behind) return;
+    if (gap.reason == GapReason::missing || (!cursor_.is_new && hole.from != wire::Position())) {
+        ++counters_.gaps;
+        sink_.take(Gap{gap.log, {hole.from, end}, gap.reason}, cursor);
+    }
+    cursor.branch_end = end;
 }
 
 bool Subscription::is_surveyed(const wire::LogId& log, const Track& track) {
@@ -305,10 +317,11 @@ GapReason Subscription::reason_of(const wire::LogId& log, const wire::Span& span
         const auto found = source->logs.find(log);
         if (found == source->logs.end()) return false;
         const Holding& holding = found->second;
-        const wire::Position first = holding.spans.empty() ? holding.end : holding.spans.front().from;
-        if (holding.lost_from != wire::Position() && holding.lost_from < span.to && span.from < first) return true;
-        return !holding.is_partial && !holding.spans.empty() &&
-               (first <= span.from || first.offset <= span.from.offset);
+        const auto overlaps = [&](const wire::Span& lost) { return lost.from < span.to && span.from < lost.to; };
+        if (std::ranges::any_of(holding.lost, overlaps)) return true;
+        if (holding.is_partial || holding.spans.empty()) return false;
+        const wire::Position first = holding.spans.front().from;
+        return first <= span.from || first.offset <= span.from.offset;
     };
     return std::ranges::any_of(sources_.of(log.publisher), should_have_it) ? GapReason::missing : GapReason::expired;
 }
@@ -345,8 +358,9 @@ std::vector<Awaited> Subscription::awaited() const {
     for (const auto& [id, source] : sources_.all()) {
         const auto is_only_part = [&](const auto& entry) {
             const auto track = entry.second.is_partial ? tracks_.find(entry.first) : tracks_.end();
-            return track != tracks_.end() && !entry.second.spans.empty() && track->second.target < entry.second.end &&
-                   sources_.is_absent(entry.first.publisher);
+            const bool has_untold_loss = !entry.second.lost.empty() && !cursor_.logs.contains(entry.first);
+            return track != tracks_.end() && (!entry.second.spans.empty() || has_untold_loss) &&
+                   track->second.target < entry.second.end && sources_.is_absent(entry.first.publisher);
         };
         const auto is_stuck = [&](const wire::LogId& log) {
             return source.logs.contains(log) && !tracks_.at(log).reading;

@@ -47,6 +47,7 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
 
 void Topics::on_start() {
     started_ = now();
+    if (!engine_.config().keep.empty()) joined_at_ = now() + topics::kAnswerPatience;
     is_stale_ = true;
     finder_.refresh();
     engine_.start();
@@ -185,12 +186,13 @@ void Topics::on_directory_changed(const directory::Effects& changes) {
     is_stale_ = true;
 }
 
+// A keeper without seeds is where its mesh meets. If it stays alone, the others are away, and it knows their keepers.
 bool Topics::is_joining() const {
     const node::MeshConfig& config = context_.config;
-    const bool has_others = !config.known.members.empty() || std::ranges::any_of(config.seeds, [&](const auto& seed) {
-        return seed.id != context_.key.id();
-    });
-    return has_others && (is_alone_ || joined_at_);
+    const bool has_seed =
+        std::ranges::any_of(config.seeds, [&](const auto& seed) { return seed.id != context_.key.id(); });
+    if (!has_seed && config.known.members.empty()) return false;
+    return joined_at_ || (is_alone_ && (has_seed || engine_.config().keep.empty()));
 }
 
 bool Topics::wants_to_write() const {

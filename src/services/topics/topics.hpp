@@ -114,7 +114,7 @@ private:
     std::function<void(topics::Report)> report_;
     transport::Streams streams_;
     base::TimePoint started_{};
-    std::optional<base::TimePoint> joined_at_;  // Until its first sync has had time.
+    std::optional<base::TimePoint> joined_at_;  // Until its first sync has had time, or members to answer a keeper.
     std::map<LinkId, Carrier> carriers_;        // As many as the engine has links.
     std::map<StreamId, LinkId> by_stream_;
     std::map<base::EndpointId, std::set<LinkId>> dialled_;

@@ -33,6 +33,7 @@ interface Log {
     end: number;
     events: number;
     bytes: number;
+    is_partial: boolean;
     missing: number;
     under_copied: number;
     uncopied: number;
@@ -67,6 +68,7 @@ function texts<Row>(key: string, name: string, of: (row: Row) => string, minor =
 
 function riskOf(row: Holder): string {
   const parts = [
+    row.is_partial && 'keeps only some topics',
     row.missing > 0 && `lacks ${count(row.missing)}`,
     row.under_copied > row.uncopied && `${count(row.under_copied)} with too few copies`,
     row.uncopied > 0 && `${count(row.uncopied)} on no keeper, the oldest for ${count(row.uncopied_age_s)} s`,
