@@ -141,4 +141,11 @@ private:
     std::size_t bytes_ = 0;
 };
 
+// The events of a log that a keeper has left out, because their publisher had no grant for them there.
+struct Denied {
+    Patterns topics{};  // At most kPatternsMax.
+    Position until{};   // The end of the last one.
+    friend bool operator==(const Denied&, const Denied&) = default;
+};
+
 }  // namespace grapevine::wire

@@ -49,6 +49,20 @@ ScannedRecord skip_damage(base::ByteView data) {
     return {ScannedRecord::Kind::damaged, std::min(next, data.size() - unsure)};
 }
 
+void write_kept_patterns(Writer& out, const Patterns& patterns) {
+    out.varint(patterns.size());
+    for (const std::string& pattern : patterns)
+        out.text(pattern);
+}
+
+Patterns read_kept_patterns(Reader& in) {
+    Patterns patterns;
+    for (std::size_t left = in.count("patterns", kPatternsMax); left > 0 && in.ok(); --left)
+        if (!check_pattern(patterns.emplace_back(base::as_text(in.bytes("pattern", kTopicBytesMax)))))
+            in.fail("pattern", "is not valid");
+    return patterns;
+}
+
 void write_inventory(Writer& out, const LogInventory& inventory) {
     out.varint(inventory.events.runs().size());
     for (const Run& run : inventory.events.runs()) {
@@ -58,6 +72,8 @@ void write_inventory(Writer& out, const LogInventory& inventory) {
     write(out, inventory.floor);
     out.varint(inventory.oldest_ms);
     out.varint(inventory.newest_ms);
+    write_kept_patterns(out, inventory.denied.topics);
+    write(out, inventory.denied.until);
 }
 
 LogInventory read_inventory(Reader& in) {
@@ -72,21 +88,7 @@ LogInventory read_inventory(Reader& in) {
     }
     const Position floor = read_position(in);
     if (floor >= kBeyondAll) in.fail("floor", "is out of range");
-    return {std::move(events), floor, in.u64("oldest"), in.u64("newest")};
-}
-
-void write_kept_patterns(Writer& out, const Patterns& patterns) {
-    out.varint(patterns.size());
-    for (const std::string& pattern : patterns)
-        out.text(pattern);
-}
-
-Patterns read_kept_patterns(Reader& in) {
-    Patterns patterns;
-    for (std::size_t left = in.count("patterns", kPatternsMax); left > 0 && in.ok(); --left)
-        if (!check_pattern(patterns.emplace_back(base::as_text(in.bytes("pattern", kTopicBytesMax)))))
-            in.fail("pattern", "is not valid");
-    return patterns;
+    return {std::move(events), floor, in.u64("oldest"), in.u64("newest"), {read_kept_patterns(in), read_position(in)}};
 }
 
 }  // namespace

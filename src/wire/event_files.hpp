@@ -17,7 +17,7 @@
 // "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
 //   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
-//   list of (log, list of (first position, count u64), floor, oldest u64, newest u64) ·
+//   list of (log, list of (first position, count u64), floor, oldest u64, newest u64, denied topics, their end) ·
 //   list of patterns · list of retired patterns · retired at u64
 
 #include <cstddef>
@@ -88,6 +88,7 @@ struct LogInventory {
     RunSet events{};                             // That it has not let expire. No run is coarse.
     Position floor{};                            // All before it has expired.
     std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
+    Denied denied{};
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 struct EventState {

@@ -67,6 +67,7 @@ struct Survey {
 struct LogKept {
     std::string tenant;
     Span span;
+    Denied denied{};  // But for these.
     friend bool operator==(const LogKept&, const LogKept&) = default;
 };
 // Asks to close the stream, and to be woken when a log changes.

@@ -16,10 +16,11 @@ Copies::Copies(const Log& log, const StateFile& state) : log_(log), state_(state
     if (log.end != wire::Position()) topics_[log.id.tenant + "/**"] = {{}, log.end};
 }
 
-void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::Span& span) {
+void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
+    const wire::Span& span = kept.span;
     if (!keepers_.contains(keeper) && keepers_.size() >= wire::kKnownKeepersMax)
         keepers_.erase(std::ranges::min_element(keepers_, {}, [](const auto& entry) { return entry.second.span.to; }));
-    keepers_[keeper] = {patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}};
+    keepers_[keeper] = {patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}, kept.denied};
 }
 
 void Copies::on_appended(const wire::Batch& batch) {
@@ -46,14 +47,17 @@ void Copies::on_appended(const wire::Batch& batch) {
 std::uint32_t Copies::count(wire::Position event, std::string_view topic) const {
     return static_cast<std::uint32_t>(std::ranges::count_if(keepers_, [&](const auto& entry) {
         const Copy& copy = entry.second;
+        if (event < copy.denied.until && wire::covers(copy.denied.topics, topic)) return false;
         return copy.span.from <= event && event < copy.span.to && wire::covers(copy.patterns, topic);
     }));
 }
 
 wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topic) const {
+    const auto is_meant = [&](std::string_view denied) { return wire::overlaps(denied, topic); };
     std::vector<wire::Position> ends;
     for (const auto& [id, copy] : keepers_)
-        if (topic.empty() || wire::covers(copy.patterns, topic)) ends.push_back(copy.span.to);
+        if (topic.empty() || (wire::covers(copy.patterns, topic) && std::ranges::none_of(copy.denied.topics, is_meant)))
+            ends.push_back(copy.span.to);
     std::ranges::sort(ends, std::greater());
     return keepers <= ends.size() ? ends[keepers - 1] : wire::Position();
 }

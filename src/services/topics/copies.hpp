@@ -26,7 +26,7 @@ public:
     Copies(const Log& log, const StateFile& state);
 
     // Replaces what this keeper has said before.
-    void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::Span& span);
+    void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
     void forget(const base::EndpointId& keeper) { keepers_.erase(keeper); }
     // An event has asked for so many.
     void want(std::uint32_t copies) { wanted_ = std::max(wanted_, copies); }
@@ -50,6 +50,7 @@ private:
     struct Copy {
         wire::Patterns patterns;
         wire::Span span;
+        wire::Denied denied;
     };
     struct Mark {
         wire::Position first;

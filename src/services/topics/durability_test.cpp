@@ -313,5 +313,23 @@ TEST_F(Liars, NarrowedRightsHoldForWhatNoKeeperHasTaken) {
     EXPECT_EQ(read_all(), (Lines{"taken", "missing 1..2", "granted", "caught up"}));
 }
 
+TEST_F(Liars, WhatAKeeperLeavesOutHasNoCopyUntilItIsGranted) {
+    World::Node &publisher = start(), &keeper = start_keeper();
+    publisher.ticket = "acme/b";
+    publish(publisher, {"denied"}, "acme/a", 1);
+    publish(publisher, {"granted"}, "acme/b", 1);
+    world_.run_for(5s);
+    EXPECT_NE(troubles_of(keeper).find("acme/a are not kept"), std::string::npos);
+    (void)world_.leave(keeper);
+    world_.start(keeper);
+    world_.run_for(10s);
+    EXPECT_EQ(acks_, (decltype(acks_){{1, "stored"}}));
+    publisher.ticket = "**";
+    publish(publisher, {"last"}, "acme/b");
+    retire(publisher);
+    EXPECT_EQ(acks_[0], "stored");
+    EXPECT_EQ(read_all(), (Lines{"denied", "granted", "last", "caught up"}));
+}
+
 }  // namespace
 }  // namespace grapevine::services::topics

@@ -182,7 +182,7 @@ void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& kee
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
     if (keeper.keeps.empty()) publisher_.forget_keeper(id);
     if (!holdings_.all().empty()) watch_.look_soon();
-    each(*this, [](Subscription& subscription) { subscription.on_keepers_changed(); });
+    each(*this, [](Subscription& subscription) { subscription.on_awaited_changed(); });
 }
 
 bool Engine::forget_keeper(const base::EndpointId& id) {
@@ -302,6 +302,7 @@ void Engine::set_searching(bool is_searching) {
         hand_over_.on_joined();
         store_.review_expiry();
     }
+    each(*this, [](Subscription& subscription) { subscription.on_awaited_changed(); });
     if (is_searching == searching_since_.has_value()) return;
     searching_since_ = is_searching ? std::optional(port_.now()) : std::nullopt;
     each(*this, [&](Subscription& subscription) { subscription.set_searching(searching_since_); });

@@ -9,6 +9,26 @@ namespace grapevine::services::topics {
 
 using Subject = wire::HoldersQuery::Subject;
 
+namespace {
+
+// As HolderInfo::shared.
+wire::Patterns shared_by(const wire::Peering* peering) {
+    wire::Patterns shared;
+    if (peering == nullptr) return shared;
+    for (const wire::TopicGrant& grant : peering->visitors.topics)
+        if (grant.right != wire::TopicRight::subscribe) shared.push_back(grant.pattern);
+    return shared;
+}
+
+bool may_publish_any(const wire::Peering& peering, const wire::Patterns& patterns) {
+    return std::ranges::any_of(peering.visitors.topics, [&](const wire::TopicGrant& grant) {
+        const auto overlaps = [&](std::string_view pattern) { return wire::overlaps(grant.pattern, pattern); };
+        return grant.right == wire::TopicRight::publish && std::ranges::any_of(patterns, overlaps);
+    });
+}
+
+}  // namespace
+
 Finder::Finder(const node::Context& context, const Credentials& credentials, Lookups& lookups, Messenger& messenger,
                Engine& engine)
     : context_(context), credentials_(credentials), lookups_(lookups), messenger_(messenger), engine_(engine) {
@@ -23,7 +43,7 @@ std::vector<wire::HoldingMesh> Finder::backbone_meshes() const {
         const auto heard_at = [](const auto& entry) { return entry.second.heard_at; };
         const wire::MeshHoldings& holdings =
             std::ranges::max_element(mesh.speakers, {}, heard_at)->second.summary.holdings;
-        if (name != context_.config.mesh && !holdings.tenants.empty())
+        if (name != context_.config.mesh && (!holdings.tenants.empty() || credentials_.peering(name) != nullptr))
             meshes.push_back({name, holdings, mesh.authority.has_value()});
     }
     return meshes;
@@ -74,20 +94,38 @@ void Finder::on_gateway(const base::EndpointId& id, std::uint32_t elsewhere) {
     is_dirty_ = true;
 }
 
-bool Finder::is_wanted(const wire::HoldingMesh& mesh) const {
+bool Finder::is_wanted(const wire::HoldingMesh& mesh, const wire::Patterns& patterns) const {
     const wire::Peering* peering = credentials_.peering(mesh.mesh);
-    const bool may_read = peering != nullptr ? std::ranges::count(peering->visitors.topics, wire::TopicRight::publish,
-                                                                  &wire::TopicGrant::right) > 0
+    const bool may_read = peering != nullptr ? may_publish_any(*peering, {"**"})
                           : mesh.is_closed   ? credentials_.authority_of_visit(mesh.mesh).has_value()
                                              : !credentials_.authority();
-    return may_read && mesh.holdings.tenants.may_match(wanted_);
+    return may_read && mesh.holdings.tenants.may_match(patterns);
 }
 
 bool Finder::is_searching() const {
     if (!has_meshes_ && !gateways_.empty() && !wanted_.empty()) return true;
     return std::ranges::any_of(meshes_, [&](const auto& entry) {
-        return !entry.second.version && !entry.second.drop_at && is_wanted(entry.second.listed);
+        return !entry.second.version && !entry.second.drop_at && is_wanted(entry.second.listed, wanted_);
     });
+}
+
+std::vector<std::string> Finder::unreached(const wire::Patterns& patterns) const {
+    if (!has_meshes_ && !gateways_.empty()) return {"no gateway of this mesh has named the other meshes yet"};
+    std::vector<std::string> all;
+    for (const auto& [name, mesh] : meshes_) {
+        const wire::Peering* peering = credentials_.peering(name);
+        if (!mesh.version && !mesh.drop_at && is_wanted(mesh.listed, patterns) &&
+            (peering == nullptr || may_publish_any(*peering, patterns)))
+            all.push_back("mesh " + name + " has not named its holders");
+    }
+    for (const fabric::Pin& pin : credentials_.pins()) {
+        const wire::Peering* peering = credentials_.peering(pin.mesh);
+        const auto mesh = meshes_.find(pin.mesh);
+        if (peering != nullptr && may_publish_any(*peering, patterns) &&
+            (mesh == meshes_.end() || mesh->second.drop_at))
+            all.push_back("no gateway of this mesh hears of the peered mesh " + pin.mesh);
+    }
+    return all;
 }
 
 std::optional<Finder::Remote> Finder::remote(const base::EndpointId& holder) const {
@@ -194,7 +232,7 @@ void Finder::set_holders(const std::string& name, Mesh& mesh, const std::vector<
         if (context_.directory.find(holder.id) != nullptr) continue;
         if (mesh_of_.try_emplace(holder.id, name).first->second != name) continue;
         mesh.holders[holder.id] = holder.type;
-        engine_.set_holder({holder.id, holder.holdings, holder.started_unix_ms, true});
+        engine_.set_holder({holder.id, holder.holdings, holder.started_unix_ms, true, false, mesh.shared});
     }
     for (const auto& [id, type] : before) {
         if (mesh.holders.contains(id)) continue;
@@ -216,7 +254,9 @@ void Finder::run() {
         Mesh& mesh = entry->second;
         const bool is_dropped = mesh.drop_at && *mesh.drop_at <= context_.kernel.now();
         if (!is_dropped) deadline_ = base::earliest(deadline_, mesh.drop_at);
-        if (is_dropped || !is_wanted(mesh.listed)) {
+        const wire::Patterns shared = shared_by(credentials_.peering(entry->first));
+        if (std::exchange(mesh.shared, shared) != shared) mesh.version.reset();
+        if (is_dropped || !is_wanted(mesh.listed, wanted_)) {
             set_holders(entry->first, mesh, {});
             mesh.version.reset();
             if (is_dropped && !mesh.inquiry.is_under_way) meshes_.erase(entry);

@@ -47,6 +47,8 @@ public:
     [[nodiscard]] std::uint32_t elsewhere() const;
     // Some mesh has not been asked yet.
     [[nodiscard]] bool is_searching() const;
+    // As Port::unreached(). A peered mesh counts also while no gateway hears of it.
+    [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const;
     [[nodiscard]] std::optional<Remote> remote(const base::EndpointId& holder) const;
 
     [[nodiscard]] bool has_work() const { return is_dirty_; }
@@ -65,6 +67,7 @@ private:
         std::optional<base::TimePoint> drop_at{};
         std::optional<std::uint32_t> version{};             // Of `holders`.
         std::map<base::EndpointId, std::string> holders{};  // With their types.
+        wire::Patterns shared{};                            // As the engine was told.
         Inquiry inquiry{};
     };
     using OnList = std::function<void(std::optional<wire::HoldersPage>)>;
@@ -74,7 +77,7 @@ private:
     [[nodiscard]] std::vector<wire::HoldingMesh> backbone_meshes() const;
     [[nodiscard]] wire::HoldersPage page_for(const wire::HoldersQuery& query) const;
 
-    [[nodiscard]] bool is_wanted(const wire::HoldingMesh& mesh) const;
+    [[nodiscard]] bool is_wanted(const wire::HoldingMesh& mesh, const wire::Patterns& patterns) const;
     // False: it is under way, or must wait.
     bool begin(Inquiry& inquiry);
     void end(Inquiry& inquiry, bool has_succeeded);

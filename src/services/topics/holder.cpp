@@ -211,6 +211,7 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
 // A copy that has grown since its patterns were retired has only a part of these.
 Cover Holder::cover_of(const Reader& reader, const Log& log) const {
     if (log.id.publisher == self_) return Cover::all;
+    if (reader.open->role == wire::ReaderRole::inspector && !log.inventory.denied.topics.empty()) return Cover::part;
     const bool has_retired = log.inventory.oldest_ms <= state_.retired_ms();
     const bool has_grown = log.copy != wire::CopyState::idle || log.inventory.newest_ms > state_.retired_ms();
     bool has_any = false, has_all = true;

@@ -64,10 +64,19 @@ wire::RunSet Keeper::reopen(const wire::LogId& id, wire::Position /*end*/, const
     return log->done();
 }
 
-std::optional<wire::Span> Keeper::synced(const wire::LogId& id) {
-    const Log* log = store_.find(id);
-    if (log == nullptr) return wire::Span();
-    return log->suspects > 0 ? std::nullopt : std::optional(wire::Span{log->floor, log->first_unwritten()});
+void Keeper::on_denied(const wire::Batch& batch, std::string_view topic) {
+    if (const auto log = store_.find_or_add(batch.log)) store_.note_denied(**log, topic, batch.end());
+}
+
+std::optional<wire::LogKept> Keeper::synced(const wire::LogId& id) {
+    Log* log = store_.find(id);
+    if (log == nullptr) return wire::LogKept{id.tenant, {}};
+    const auto is_granted = [&](std::string_view topic) {
+        return port_.proves(id.publisher, port_.ticket_of(id.publisher), id.publisher, topic);
+    };
+    if (log->tail.empty() && std::ranges::any_of(log->inventory.denied.topics, is_granted)) store_.reopen_denied(*log);
+    if (log->suspects > 0) return std::nullopt;
+    return wire::LogKept{id.tenant, {log->floor, log->first_unwritten()}, log->inventory.denied};
 }
 
 }  // namespace grapevine::services::topics

@@ -7,6 +7,7 @@
 //     ticket was valid then, so the events outlive it.
 //  2. It confirms a position to the publisher only when it has synced all that the publisher lists before it, and no
 //     segment of that log is under suspicion.
+//  3. It leaves out topics that the publisher may not publish here, says so to it, and fetches them when it may.
 
 #include <set>
 
@@ -42,7 +43,8 @@ private:
     void take(const Gap& gap, const wire::LogCursor& before) override;
     void take(const Complaint& complaint) override;
     [[nodiscard]] wire::RunSet reopen(const wire::LogId& id, wire::Position end, const wire::RunSet& done) override;
-    [[nodiscard]] std::optional<wire::Span> synced(const wire::LogId& id) override;
+    [[nodiscard]] std::optional<wire::LogKept> synced(const wire::LogId& id) override;
+    void on_denied(const wire::Batch& batch, std::string_view topic) override;
 
     Port& port_;
     Store& store_;

@@ -88,6 +88,7 @@ void Log::expire(wire::Position until) {
     extents.erase(extents.begin(), std::ranges::upper_bound(extents, floor, {}, &Extent::to));
     if (!extents.empty() && extents.front().from < floor) rebuild_extents();
     inventory.events.remove({{}, floor});
+    if (inventory.denied.until <= floor) inventory.denied = {};
     if (inventory.events.empty())
         inventory.oldest_ms = inventory.newest_ms;
     else if (!extents.empty() && extents.front().from <= inventory.events.runs().front().from)

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "services/topics/topic_types.hpp"
@@ -34,6 +35,7 @@ struct HolderInfo {
     std::uint64_t version = 0;  // Changes when it restarts, or shows another admission ticket.
     bool is_remote = false;     // In another mesh.
     bool is_seed = false;       // It is asked even without logs, because it may know of keepers that are away.
+    wire::Patterns shared{};    // If its mesh is peered: the topics that it may publish or keep. Empty: all.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
 
@@ -57,6 +59,8 @@ public:
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     [[nodiscard]] virtual bool is_alone() const = 0;
+    // In words, each mesh that may have holders of these topics, and has not named them yet.
+    [[nodiscard]] virtual std::vector<std::string> unreached(const wire::Patterns& patterns) const = 0;
     // Whether a peer with a session, or this node, has the right to all topics of the pattern. The error is for it.
     [[nodiscard]] virtual base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                            std::string_view pattern) = 0;

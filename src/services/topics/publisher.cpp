@@ -293,7 +293,7 @@ void Publisher::on_changed(const Log& log, Store::Change change) {
 void Publisher::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
     const auto found = logs_.find(kept.tenant);
     if (found == logs_.end()) return;
-    found->second.copies.on_kept(keeper, patterns, kept.span);
+    found->second.copies.on_kept(keeper, patterns, kept);
     acknowledge(found->second);
     store_.review_expiry();
 }

@@ -54,17 +54,34 @@ std::vector<Source*> Sources::of(const base::EndpointId& publisher) {
     return found;
 }
 
+// A holder refuses a pattern that is wider than its grants, so a peered mesh is asked only for the shared tenants.
+wire::Patterns Sources::patterns_for(const HolderInfo& holder) const {
+    std::set<std::string> narrowed;
+    for (const std::string& shared : holder.shared) {
+        const std::string_view tenant = wire::tenant_of(shared);
+        for (const std::string& pattern :
+             tenant.starts_with('*') ? open_.patterns : wire::within_tenant(open_.patterns, tenant))
+            if (wire::overlaps(pattern, shared)) narrowed.insert(pattern);
+    }
+    const auto is_valid = [](const std::string& pattern) { return wire::check_pattern(pattern).has_value(); };
+    if (holder.shared.empty() || narrowed.size() > wire::kPatternsMax || !std::ranges::all_of(narrowed, is_valid))
+        return open_.patterns;
+    return {narrowed.begin(), narrowed.end()};
+}
+
 void Sources::set(const HolderInfo& holder) {
     HolderInfo info = holder;
     info.holdings.keeps.add(std::exchange(info.holdings.retired, {}));
-    if (!info.holdings.keeps.may_match(open_.patterns)) info.holdings.keeps = {};
+    const wire::Patterns patterns = patterns_for(info);
+    if (!info.holdings.keeps.may_match(patterns)) info.holdings.keeps = {};
     const bool is_relevant = (info.is_seed && open_.role != wire::ReaderRole::keeper) || !info.holdings.keeps.empty() ||
-                             info.holdings.publishes.may_match(open_.patterns);
+                             info.holdings.publishes.may_match(patterns);
     if (!is_relevant || (open_.role == wire::ReaderRole::keeper && info.id == self_)) return remove(info.id);
     if (!sources_.contains(info.id) && sources_.size() >= kSourcesMax) return;
     const auto [entry, is_added] = sources_.try_emplace(info.id, Source{info});
     Source& source = entry->second;
-    const bool is_new = is_added || source.is_gone || source.info.version != info.version;
+    const bool is_new =
+        is_added || source.is_gone || source.info.version != info.version || source.info.shared != info.shared;
     if (!is_new && source.info == info) return;
     source.info = info;
     if (source.keeps()) keepers_.insert(info.id);
@@ -162,7 +179,8 @@ void Sources::on_list_end(Source& source, const wire::ListEnd& end) {
     }
     source.answered = std::min(end.survey, survey_);
     source.away = end.away;
-    source.keeps_all = end.keeps_all && source.keeps() && std::ranges::all_of(open_.patterns, [&](const auto& pattern) {
+    source.keeps_all = end.keeps_all && source.keeps() && patterns_for(source.info) == open_.patterns &&
+                       std::ranges::all_of(open_.patterns, [&](const auto& pattern) {
                            return port_.cover(source.info.id, wire::TopicRight::keep, pattern) == Cover::all;
                        });
     source.is_listed = true;
@@ -244,13 +262,14 @@ void Sources::dial(Source& source) {
         audits_at_ = std::max(audits_at_, port_.now()) + kAuditEvery;
         source.audit_at = port_.now() + kAuditEvery;
     }
-    source.link = links_.dial(source.info.id, open_.patterns, owner_);
+    const wire::OpenLogs open{open_.role, patterns_for(source.info), survey_};
+    source.link = links_.dial(source.info.id, open.patterns, owner_);
     by_link_[source.link] = source.info.id;
     source.state = Source::State::listing;
     source.is_due = source.is_needed = false;
     source.opened_at = source.heard_at = port_.now();
-    source.sent = open_.survey = survey_;
-    links_.send(source.link, open_);
+    source.sent = survey_;
+    links_.send(source.link, open);
     if (!source.answer_by) source.answer_by = port_.now() + kAnswerPatience;
     (void)has_come(*source.answer_by);
 }

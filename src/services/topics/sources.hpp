@@ -148,6 +148,7 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 
 private:
+    [[nodiscard]] wire::Patterns patterns_for(const HolderInfo& holder) const;
     void unlink(Source& source);
     void make_due(Source& source);
     void lose(Source& source);

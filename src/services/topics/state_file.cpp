@@ -79,10 +79,11 @@ void StateFile::set_keep(const wire::Patterns& keep, const std::map<std::string,
     for (const std::string& pattern : std::exchange(state_.keep, keep))
         if (has_unkept(pattern, now_ms())) retire(pattern);
     // Copies that no pattern explains were brought here by hand, or the file was lost.
-    for (const auto& [tenant, time] : oldest_ms)
-        if (has_file_ ? wire::within_tenant(keep, tenant).empty() && wire::within_tenant(state_.retired, tenant).empty()
-                      : !wire::covers(keep, tenant + "/**"))
-            retire(tenant + "/**");
+    for (const auto& [tenant, time] : oldest_ms) {
+        const bool is_named =
+            !wire::within_tenant(keep, tenant).empty() || !wire::within_tenant(state_.retired, tenant).empty();
+        if (!(has_file_ && is_named) && !wire::covers(keep, tenant + "/**")) retire(tenant + "/**");
+    }
     if (state_.retired.size() > wire::kPatternsMax) state_.retired = {"**"};
 }
 
@@ -105,6 +106,8 @@ void StateFile::save() {
     present.logs = inventory_();
     DiskOp op{.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = wire::encode(present)};
     saved_at_ = port_.now();
+    const auto has_events = [](const auto& entry) { return !entry.second.events.empty(); };
+    if (std::ranges::any_of(present.logs, has_events)) save_at_ = saved_at_ + kClockSavedEvery;
     written_bytes_ = op.data.size();
     write_ = submit_(std::move(op));
 }

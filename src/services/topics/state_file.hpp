@@ -10,7 +10,7 @@
 //  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or keeps nothing any more.
 //     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
 //  4. The names of the files are the only index, so one that is deleted might leave no trace.
-//     Each save therefore has an *inventory* of the logs, with about 80 bytes for each. The file is beside their
+//     Each save therefore has an *inventory* of the logs, with about 90 bytes for each. The file is beside their
 //     folder, so it also tells if all of that is deleted, or its disk is not mounted.
 //  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
 //  6. Patterns that the node keeps no more are *retired*. It serves their copies for as long as it has any.

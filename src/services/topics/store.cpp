@@ -299,11 +299,7 @@ void Store::on_deadline() {
     if (has_passed(reread_at_))
         for (const auto& [id, serial] : unreadable_)
             suspect(logs_.at(id), serial);
-    if (const auto due = state_.next_deadline(); due && *due <= port_.now()) {
-        state_.save();
-        if (std::ranges::any_of(tenants_, [](const auto& entry) { return !entry.second.by_age.empty(); }))
-            state_.keep_time();
-    }
+    if (const auto due = state_.next_deadline(); due && *due <= port_.now()) state_.save();
     if (!has_passed(retry_at_)) return;
     if (!loaded_) return load();
     for (const auto& [id, log] : logs_)

@@ -119,6 +119,11 @@ public:
     // Lets go of the tombstone, so that what has expired may be fetched again.
     void lower_floor(Log& log);
 
+    // The batch that ends there is stored without this topic.
+    void note_denied(Log& log, std::string_view topic, wire::Position end);
+    // Stops counting what was denied as done, so that it is fetched again. All of the log must be written.
+    void reopen_denied(Log& log);
+
     // Something is wrong with the segment.
     void suspect(Log& log, std::uint64_t serial);
 

@@ -76,6 +76,29 @@ void Store::suspect(Log& log, std::uint64_t serial) {
     check_next();
 }
 
+void Store::note_denied(Log& log, std::string_view topic, wire::Position end) {
+    wire::Denied& denied = log.inventory.denied;
+    denied.until = std::max(denied.until, end);
+    if (!wire::covers(denied.topics, topic)) denied.topics.emplace_back(topic);
+    if (denied.topics.size() > wire::kPatternsMax) denied.topics = {log.id.tenant + "/**"};
+    listener_.on_incident({"denied " + log.id.tenant, "log " + text_of(log.id) + ": the events of " +
+                                                          std::string(topic) +
+                                                          " are not kept, because their publisher's ticket, or the "
+                                                          "peering with its mesh, has no --publish for them"});
+}
+
+void Store::reopen_denied(Log& log) {
+    const wire::Position until = std::exchange(log.inventory.denied, {}).until;
+    for (auto& [serial, segment] : log.segments) {
+        if (segment.filter == 0 || segment.first >= until) continue;
+        segment.is_growing = false;
+        seal_if_full(log, segment);
+        wire::SegmentName name = segment;
+        if (std::exchange(name.filter, kUnknownFilter) != kUnknownFilter) rename(log, segment, name);
+        suspect(log, serial);
+    }
+}
+
 void Store::check_next() {
     while (loaded_ && !is_checking_ && !is_stopped_ && !suspects_.empty()) {
         const SegmentId id = suspects_.extract(suspects_.begin()).value();

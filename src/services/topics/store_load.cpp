@@ -102,6 +102,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
         log.note_stored({run.from, run.to}, state_.own_time(had.oldest_ms));
     log.inventory.newest_ms = std::max(log.inventory.newest_ms, had.newest_ms);
     if (log.inventory.events.empty()) log.inventory.oldest_ms = had.newest_ms;
+    log.inventory.denied = had.denied;
     log.end = std::max({log.end, log.floor, had.events.end()});
     log.highest_epoch = std::max(log.highest_epoch, log.end.epoch);
     if (log.inventory.events == present) return;

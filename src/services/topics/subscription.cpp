@@ -273,13 +273,14 @@ wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& 
 
 void Subscription::tell_kept(const wire::LogId& log) {
     Source* publisher = sources_.find(log.publisher);
-    const auto synced = sink_.synced(log);
-    if (publisher == nullptr || !synced || !publisher->logs.contains(log)) return;
+    auto synced = publisher != nullptr && publisher->logs.contains(log) ? sink_.synced(log) : std::nullopt;
+    if (!synced) return;
     if (publisher->state != Source::State::listing && publisher->state != Source::State::open)
         return sources_.need(*publisher);
     Holding& holding = publisher->logs.at(log);
     holding.confirmed = whole_until(log, holding);
-    links_.send(publisher->link, wire::LogKept{log.tenant, {synced->from, std::min(holding.confirmed, synced->to)}});
+    synced->span.to = std::min(holding.confirmed, synced->span.to);
+    links_.send(publisher->link, *synced);
 }
 
 void Subscription::set_done(const wire::LogId& log, wire::RunSet done) {

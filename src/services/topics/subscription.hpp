@@ -93,7 +93,9 @@ public:
     [[nodiscard]] virtual wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done);
     // Of a keeper: from where on it has not let the log expire, and up to where all that it took is on its disk.
     // Nothing: it cannot tell at present.
-    [[nodiscard]] virtual std::optional<wire::Span> synced(const wire::LogId& /*log*/) { return std::nullopt; }
+    [[nodiscard]] virtual std::optional<wire::LogKept> synced(const wire::LogId& /*log*/) { return std::nullopt; }
+    // Of a keeper: it will be given the batch without this topic.
+    virtual void on_denied(const wire::Batch& /*batch*/, std::string_view /*topic*/) {}
 
 protected:
     ~Sink() = default;
@@ -119,7 +121,7 @@ public:
     // Of a keeper: tells the publisher how much it has; and its store has less, or more, than it was given.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
-    void on_keepers_changed() { may_have_caught_up_ = true; }
+    void on_awaited_changed() { may_have_caught_up_ = true; }
     // Whether all sources that are there have answered, and whether one of them lists events of this log.
     [[nodiscard]] bool is_settled() const;
     [[nodiscard]] bool is_offered(const wire::LogId& log);

@@ -101,17 +101,20 @@ void Subscription::take_batch(Source& source, const wire::Batch& batch, base::By
 void Subscription::take_without_denied(Source& source, const wire::Batch& batch) {
     const base::EndpointId& publisher = batch.log.publisher;
     const base::ByteView ticket = port_.ticket_of(publisher);
-    wire::Patterns granted;
-    for (const wire::BatchSection& section : batch.sections)
-        if (!section.body.empty() && port_.proves(publisher, ticket, publisher, section.topic))
-            granted.emplace_back(section.topic);
     if (!port_.proves(publisher, ticket, publisher, {}))
         return complain(source, "its admission ticket is not valid here");
     if (!pass_to(batch, std::nullopt)) return stop(tracks_.at(batch.log));
     wire::LogCursor& cursor = cursor_.logs.at(batch.log);
+    wire::Patterns granted;
+    for (const wire::BatchSection& section : batch.sections) {
+        if (section.body.empty()) continue;
+        if (port_.proves(publisher, ticket, publisher, section.topic))
+            granted.emplace_back(section.topic);
+        else
+            sink_.on_denied(batch, section.topic);
+    }
     base::Bytes rest = wire::filtered(batch, granted);
     const wire::Batch read = *wire::read_batch(batch.log, rest);
-    report_gap(batch.log, {batch.first, batch.end()}, GapReason::denied);
     (void)sink_.take(read, std::move(rest), ticket, cursor);
     add_done(cursor, batch.run());
 }

@@ -353,7 +353,8 @@ void Subscription::add_away_keepers(std::vector<Awaited>& all) const {
 
 std::vector<Awaited> Subscription::awaited() const {
     std::vector<Awaited> all;
-    if (searching_since_) all.push_back({std::nullopt, "this node is looking for its mesh, or for holders in others"});
+    for (std::string& why : port_.unreached(patterns_))
+        all.push_back({std::nullopt, std::move(why)});
     add_away_keepers(all);
     for (const auto& [id, source] : sources_.all()) {
         const auto is_only_part = [&](const auto& entry) {

@@ -195,8 +195,23 @@ bool Topics::is_joining() const {
     return joined_at_ || (is_alone_ && (has_seed || engine_.config().keep.empty()));
 }
 
+std::vector<std::string> Topics::unreached(const wire::Patterns& patterns) const {
+    if (is_joining()) return {"this node is looking for its mesh"};
+    return finder_.unreached(patterns);
+}
+
+// Readers in other meshes do not remember the keepers of this one. A gateway names the tenants of those that are away
+// as its own, so that such readers ask it, and are told.
+wire::Holdings Topics::own_holdings() const {
+    wire::Holdings holdings = engine_.holdings();
+    if (context_.config.type != node::kGatewayType) return holdings;
+    for (const auto& [id, keeper] : engine_.state().keepers())
+        if (!keeper.is_remote && !is_member(id)) holdings.publishes.add(keeper.keeps);
+    return holdings;
+}
+
 bool Topics::wants_to_write() const {
-    const wire::Holdings& held = engine_.holdings();
+    const wire::Holdings held = own_holdings();
     const bool has_news =
         is_stale_ || finder_.has_work() || held.publishes != offered_.publishes || held.retired != offered_.retired;
     return (has_news && !context_.kernel.has_left()) || !failed_.empty() || engine_.has_work();
@@ -206,7 +221,7 @@ void Topics::write_more() {
     for (const auto& [link, end] : std::exchange(failed_, {}))
         engine_.links().on_closed(link, end);
     if (!context_.kernel.has_left()) {
-        wire::Holdings holdings = engine_.holdings();
+        wire::Holdings holdings = own_holdings();
         holdings.elsewhere = finder_.has_work() ? finder_.elsewhere() : offered_.elsewhere;
         if (finder_.has_work() || std::exchange(is_stale_, false)) {
             finder_.run();

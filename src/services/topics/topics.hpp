@@ -91,6 +91,7 @@ private:
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override {
         return context_.directory.find(peer) != nullptr;
     }
+    [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const override;
     [[nodiscard]] bool is_alone() const override { return is_alone_; }
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                    std::string_view pattern) override {
@@ -106,6 +107,7 @@ private:
     void check_keep_grants();
     void on_member(const base::EndpointId& id);
     [[nodiscard]] bool is_joining() const;
+    [[nodiscard]] wire::Holdings own_holdings() const;
 
     node::Context context_;
     Credentials& credentials_;

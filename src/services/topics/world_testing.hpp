@@ -64,6 +64,9 @@ public:
         void report(Report report) override;
         [[nodiscard]] bool is_member(const base::EndpointId& peer) const override;
         [[nodiscard]] bool is_alone() const override { return members_.empty(); }
+        [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns&) const override {
+            return std::vector<std::string>(finds_mesh ? 0 : 1, "it is looking for its mesh");
+        }
         [[nodiscard]] base::Status may(const base::EndpointId&, wire::TopicRight, std::string_view) override {
             return {};
         }

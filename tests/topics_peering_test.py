@@ -1,0 +1,53 @@
+#!/usr/bin/env python3
+"""What the exit code of an export means between two closed meshes that share one tenant."""
+
+import sys
+
+import cli_support as cli
+from join_support import Hosts
+
+
+def export(host, pattern):
+    return host.run("sub", pattern, "--from", "start", "--until-caught-up")
+
+
+def await_export(host, pattern, code, text):
+    def is_so():
+        got, out, err = export(host, pattern)
+        return got == code and text in out + err
+    cli.wait_until(is_so, 90, f"an export of {pattern} ends with {code} and '{text}'", look_ms=300)
+
+
+def peered(hosts, *grants):
+    farm, city = hosts.init("farm", "--type", "gateway", "--no-keep"), hosts.init("city", "--type", "gateway")
+    farm.say("peer", city.say("peers", "--card"), "--visit", "*", "--subscribe", "acme/**", *grants)
+    city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/**")
+    return farm, city
+
+
+def what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        await_export(city, "acme/**", 0, "")
+        keeper = hosts.join(farm, "keeper", "--keep", "**")
+        keeper.say("pub", "acme/a", "theirs")
+        city.say("pub", "own/a", "ours")
+        await_export(city, "**", 0, "theirs")
+        assert export(city, "own/**")[:2] == (0, "ours\n")
+        assert keeper.program.end() == 0
+        await_export(city, "acme/**", 3, "this keeper is away")
+        assert (farm.program.end(), city.program.end()) == (0, 0)
+        city.start("node")
+        await_export(city, "acme/**", 3, "peered mesh farm")
+        assert export(city, "own/**")[:2] == (0, "ours\n")
+
+
+def a_hub_keeps_the_tenant_that_it_is_granted(home):
+    with Hosts(home) as hosts:
+        farm, _ = peered(hosts, "--keep", "acme/**")
+        farm.say("pub", "acme/a", "copied", "--copies", "1", "--timeout", "60s")
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
+                       a_hub_keeps_the_tenant_that_it_is_granted]))
