@@ -28,8 +28,8 @@ struct Config {
     std::map<std::string, std::uint64_t, std::less<>> quotas{};
 };
 
-// Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs. A name without
-// a '/' is of a file beside that folder, which outlives its loss.
+// Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs. A name
+// without a '/' is of a file beside that folder, which outlives its loss.
 struct DiskOp {
     enum class Kind : std::uint8_t {
         list,    // All files. A folder that cannot be read is listed as one, with a last '/'.
