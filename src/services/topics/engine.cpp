@@ -180,7 +180,11 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
 
 void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
-    if (keeper.keeps.empty()) publisher_.forget_keeper(id);
+    // A keeper does not know that it was forgotten meanwhile. It confirms a log again when that is listed.
+    if (keeper.keeps.empty())
+        publisher_.forget_keeper(id);
+    else
+        publisher_.each_log([&](const Log& log, const Copies&) { holder_.on_changed(log.id, Holder::Urgency::now); });
     if (!holdings_.all().empty()) watch_.look_soon();
     each(*this, [](Subscription& subscription) { subscription.on_awaited_changed(); });
 }

@@ -203,5 +203,17 @@ TEST_F(Losses, AKeeperAtItsQuotaSaysSoWithoutAPublisherAndUntilItHasRoom) {
     EXPECT_EQ(troubles_of(keeper).find("quota"), std::string::npos);
 }
 
+TEST_F(Losses, AKeeperThatWasForgottenConfirmsAgain) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"one"});
+    world_.run_for(2min);
+    ASSERT_TRUE(publisher.engine->forget_keeper(keeper.key.id()));
+    publisher.engine->set_holder({keeper.key.id(), keeper.engine->holdings()});
+    EXPECT_EQ(publisher.engine->shortfall().uncopied, 1U);
+    world_.settle(publisher);
+    world_.run_for(2s);
+    EXPECT_EQ(publisher.engine->shortfall().uncopied, 0U);
+}
+
 }  // namespace
 }  // namespace grapevine::services::topics
