@@ -23,6 +23,14 @@ constexpr ExpectedFailure kExpectedFailures[] = {
     {"removed-members-do-not-come-to-rest", ": remove ", "do not come to rest"},
     {"a-node-that-booted-with-its-clock-behind-stays-outside", ": wrong_clock behind .* at boot",
      "of calm, node .* does not know node"},
+    {"an-issuer-with-a-damaged-file-renews-nobody", ": damage_state issuer ",
+     "of calm, node .* does not know node|still reports ticket_expires_soon"},
+    {"a-damaged-file-of-trust-keeps-a-node-from-starting", ": damage_state trust ", "does not start: own ticket"},
+    {"a-refusal-by-a-wrong-clock-stays-in-health", ": wrong_clock ahead", "still reports not_admitted"},
+    {"a-removal-on-a-full-disk-is-forgotten-in-a-crash", ": remove .* no space left", "which was removed"},
+    {"a-peering-is-refused-after-a-restore", ": restore ", "to mesh[23].* ended refused in the calm"},
+    {"a-cloned-node-stays-outside-after-a-revocation", ": revoke serial", "225 s of calm, node .* does not know node"},
+    {"a-node-that-restarts-while-joining-stays-outside", ": delegate ", "of calm, node .* does not know node"},
 };
 
 bool has_match(const std::string& text, std::string_view pattern) {

@@ -82,6 +82,11 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) co
         case events_at_risk:
             if (issue.subject.starts_with("keeper "))
                 return !is_member(*world_.find(*base::EndpointId::parse(issue.subject.substr(7))));
+            if (issue.subject.starts_with("holes ") && members_[node].has_lost_data) {
+                // It waits for a keeper that is away, and may have them.
+                const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
+                if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
+            }
             return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
         default: return false;
     }
