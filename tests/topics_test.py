@@ -157,14 +157,14 @@ def a_torn_tail_is_ignored_and_said(home):
     with Nodes(home) as nodes:
         node = nodes.start("writer")
         pub(node, "acme/x", "kept\n")
-        pub(node, "acme/x", "torn\n")
         before = history(node, "**")
         node.end(signal.SIGKILL)
-        os.truncate(segments(node)[-1], segments(node)[-1].stat().st_size - 3)
+        record = segments(node)[-1].read_bytes()
+        segments(node)[-1].write_bytes(record + record[:-3])  # A second write has not finished.
         node = nodes.start("writer")
         pub(node, "acme/x", "new\n")
         after = history(node, "**")
-        assert payloads(after) == "kept\nnew\n" and after[1]["epoch"] > before[1]["epoch"], after
+        assert payloads(after) == "kept\nnew\n" and after[1]["epoch"] > before[0]["epoch"], after
         assert "torn tail" in node.errors(), node.errors()
 
 
