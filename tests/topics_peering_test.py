@@ -35,6 +35,7 @@ def what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant(home):
         await_export(city, "**", 0, "theirs")
         assert export(city, "own/**")[:2] == (0, "ours\n")
         assert keeper.program.end() == 0
+        assert export(city, "acme/**")[0] == 3
         await_export(city, "acme/**", 3, "this keeper is away")
         assert (farm.program.end(), city.program.end()) == (0, 0)
         city.start("node")
@@ -48,6 +49,17 @@ def a_hub_keeps_the_tenant_that_it_is_granted(home):
         farm.say("pub", "acme/a", "copied", "--copies", "1", "--timeout", "60s")
 
 
+def copies_in_a_mesh_that_only_keeps_are_read_back(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, "--keep", "acme/**")
+        farm.say("pub", "acme/a", "copied", "--copies", "1", "--timeout", "60s")
+        assert export(farm, "acme/**")[:2] == (0, "copied\n"), "city need not let it read"
+        farm.say("purge", "acme")
+        city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/**", "--subscribe", "acme/**")
+        await_export(farm, "acme/**", 0, "copied")
+        assert export(farm, "acme/**")[:2] == (0, "copied\n")
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
-                       a_hub_keeps_the_tenant_that_it_is_granted]))
+                       a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back]))

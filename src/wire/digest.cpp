@@ -92,6 +92,7 @@ void write(Writer& out, const Digest& digest) {
     out.varint(digest.holdings.keeps.bits);
     out.varint(digest.holdings.elsewhere);
     out.varint(digest.holdings.retired.bits);
+    out.varint(digest.holdings.sole.bits);
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -168,7 +169,8 @@ Digest read_digest(Reader& in, Check& check) {
         service = read_name(in, "service", check);
     if (!check_services(digest.services)) in.fail("services", "are too many");
     if (in.has_trailing("holdings"))
-        digest.holdings = {{in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}};
+        digest.holdings = {
+            {in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}, {in.u64("sole")}};
     return digest;
 }
 

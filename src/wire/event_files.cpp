@@ -74,6 +74,7 @@ void write_inventory(Writer& out, const LogInventory& inventory) {
     out.varint(inventory.newest_ms);
     write_kept_patterns(out, inventory.denied.topics);
     write(out, inventory.denied.until);
+    write(out, inventory.copied);
 }
 
 LogInventory read_inventory(Reader& in) {
@@ -88,7 +89,34 @@ LogInventory read_inventory(Reader& in) {
     }
     const Position floor = read_position(in);
     if (floor >= kBeyondAll) in.fail("floor", "is out of range");
-    return {std::move(events), floor, in.u64("oldest"), in.u64("newest"), {read_kept_patterns(in), read_position(in)}};
+    return {std::move(events), floor, in.u64("oldest"), in.u64("newest"), {read_kept_patterns(in), read_position(in)},
+            read_position(in)};
+}
+
+void write_keeper_gaps(Writer& out, const KeeperGaps& keeper) {
+    out.varint(keeper.seen_ms);
+    out.varint(keeper.logs.size());
+    for (const auto& [log, gaps] : keeper.logs) {
+        write(out, log);
+        out.varint(gaps.lost.size());
+        for (const Span& span : gaps.lost) {
+            write(out, span.from);
+            write(out, span.to);
+        }
+        write(out, gaps.expired_end);
+    }
+}
+
+KeeperGaps read_keeper_gaps(Reader& in) {
+    KeeperGaps keeper{in.u64("seen")};
+    for (std::size_t left = in.count("logs with gaps", kGapLogsMax); left > 0 && in.ok(); --left) {
+        LogGaps& gaps = keeper.logs[read_log_id(in)];
+        gaps.lost.resize(in.count("lost", kListedSpansMax));
+        for (Span& span : gaps.lost)
+            span = {read_position(in), read_position(in)};
+        gaps.expired_end = read_position(in);
+    }
+    return keeper;
 }
 
 }  // namespace
@@ -167,6 +195,7 @@ base::Bytes encode(const EventState& state) {
         body.raw(id.view());
         write_fixed(body, keeper.keeps.bits);
         body.boolean(keeper.is_remote);
+        body.varint(keeper.sole.bits);
     }
     body.varint(state.logs.size());
     for (const auto& [log, inventory] : state.logs) {
@@ -176,6 +205,12 @@ base::Bytes encode(const EventState& state) {
     write_kept_patterns(body, state.keep);
     write_kept_patterns(body, state.retired);
     body.varint(state.retired_ms);
+    write_kept_patterns(body, state.publish_grants);
+    body.varint(state.peer_gaps.size());
+    for (const auto& [id, gaps] : state.peer_gaps) {
+        body.raw(id.view());
+        write_keeper_gaps(body, gaps);
+    }
     return with_checksum(body.take());
 }
 
@@ -187,7 +222,7 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
     if (state.running_ms < state.first_ms || state.running_ms > kStoredMsMax) in.fail("time", "is out of range");
     for (std::size_t left = in.count("keepers", kKnownKeepersMax); left > 0; --left) {
         const auto id = in.id<base::EndpointId>("keeper");
-        state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote")};
+        state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote"), {in.u64("sole")}};
     }
     for (std::size_t left = in.count("logs", kSavedLogsMax); left > 0 && in.ok(); --left) {
         const LogId log = read_log_id(in);
@@ -196,7 +231,33 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
     state.keep = read_kept_patterns(in);
     state.retired = read_kept_patterns(in);
     state.retired_ms = in.u64("retired at");
+    state.publish_grants = read_kept_patterns(in);
+    for (std::size_t left = in.count("keepers with gaps", kGapKeepersMax); left > 0; --left) {
+        const auto id = in.id<base::EndpointId>("keeper");
+        state.peer_gaps[id] = read_keeper_gaps(in);
+    }
     return in.finish(std::move(state));
+}
+
+base::Bytes encode(const JournalEntry& entry) {
+    Writer content;
+    write(content, entry.log);
+    write_inventory(content, entry.change);
+    base::Bytes record;
+    append_record(record, {}, RecordKind::batch, entry.time_ms, content.take());
+    return record;
+}
+
+std::vector<JournalEntry> read_journal(base::ByteView file) {
+    std::vector<JournalEntry> entries;
+    while (!file.empty()) {
+        const ScannedRecord record = scan_record({}, file, file.size());
+        file = file.subspan(record.bytes);
+        Reader in("event journal", record.content);
+        JournalEntry entry{record.stored_ms, read_log_id(in), read_inventory(in)};
+        if (in.ok()) entries.push_back(std::move(entry));
+    }
+    return entries;
 }
 
 }  // namespace grapevine::wire

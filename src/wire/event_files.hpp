@@ -16,9 +16,12 @@
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
 // "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
-//   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, tenants (8 bytes), is remote) ·
-//   list of (log, list of (first position, count u64), floor, oldest u64, newest u64, denied topics, their end) ·
-//   list of patterns · list of retired patterns · retired at u64
+//   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, KnownKeeper) ·
+//   list of (log, LogInventory) · list of patterns · list of retired patterns · retired at u64 ·
+//   list of publish grants · list of (id, KeeperGaps)
+//
+// The file "events.state.journal" has what the logs have gained since. Each record has a log and a LogInventory,
+// and the checksum of the empty log id.
 
 #include <cstddef>
 #include <cstdint>
@@ -26,15 +29,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.hpp"
-#include "wire/event_batch.hpp"
+#include "wire/event_frames.hpp"
 
 namespace grapevine::wire {
 
 inline constexpr std::size_t kRecordHeadBytes = 17;
 inline constexpr std::uint64_t kStoredMsMax = (std::uint64_t{1} << 48U) - 1;
 inline constexpr std::size_t kKnownKeepersMax = 64;
+inline constexpr std::size_t kGapKeepersMax = 4;
+inline constexpr std::size_t kGapLogsMax = 2048;  // Of one keeper.
 inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
 inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Of one log; each stands for a file at least.
 
@@ -81,6 +87,9 @@ struct ScannedRecord {
 struct KnownKeeper {
     TenantSet keeps;
     bool is_remote = false;  // It is in another mesh.
+    TenantSet sole{};        // As in Holdings.
+    // Readers of these wait for it.
+    [[nodiscard]] TenantSet awaited() const { return {keeps.bits | sole.bits}; }
     friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
 };
 // What a node has had of one log on its disk.
@@ -89,7 +98,19 @@ struct LogInventory {
     Position floor{};                            // All before it has expired.
     std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
     Denied denied{};
+    Position copied{};  // Of an own log: up to where a keeper has ever confirmed it.
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
+};
+// Events that another keeper has listed as gone.
+struct LogGaps {
+    std::vector<Span> lost{};  // At most kListedSpansMax.
+    Position expired_end{};
+    friend bool operator==(const LogGaps&, const LogGaps&) = default;
+};
+struct KeeperGaps {
+    std::uint64_t seen_ms = 0;
+    std::map<LogId, LogGaps> logs{};  // At most kGapLogsMax.
+    friend bool operator==(const KeeperGaps&, const KeeperGaps&) = default;
 };
 struct EventState {
     std::uint64_t first_ms = 0, running_ms = 0;
@@ -98,9 +119,21 @@ struct EventState {
     Patterns keep{};                                    // At most kPatternsMax.
     Patterns retired{};                                 // That it kept until `retired_ms`; at most kPatternsMax.
     std::uint64_t retired_ms = 0;
+    Patterns publish_grants{};                           // At most kPatternsMax.
+    std::map<base::EndpointId, KeeperGaps> peer_gaps{};  // At most kGapKeepersMax.
     friend bool operator==(const EventState&, const EventState&) = default;
 };
 [[nodiscard]] base::Bytes encode(const EventState& state);
 base::Result<EventState> decode_event_state(base::ByteView bytes);
+
+struct JournalEntry {
+    std::uint64_t time_ms = 0;
+    LogId log;
+    LogInventory change;  // Its events are added. The rest replaces what was known.
+    friend bool operator==(const JournalEntry&, const JournalEntry&) = default;
+};
+[[nodiscard]] base::Bytes encode(const JournalEntry& entry);
+// Skips what is damaged.
+[[nodiscard]] std::vector<JournalEntry> read_journal(base::ByteView file);
 
 }  // namespace grapevine::wire

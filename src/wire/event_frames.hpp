@@ -95,9 +95,10 @@ struct LogListed {
     CopyState state = CopyState::idle;
     bool is_partial = false;     // It keeps only some of the topics that the reader wants.
     std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
-    // Where the last branch ended that a restore has cut off, and that has expired here. No later batch tells of it.
+    // The end of the last expired events that no later batch tells of: a restore has cut off their branch, or only an
+    // absent keeper had them.
     Position branch_end{};
-    std::vector<Span> lost{};  // That it has had, has not let expire, and cannot serve. Limited as `spans`.
+    std::vector<Span> lost{};  // By it or by an absent keeper, before they expired. Limited as `spans`.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
@@ -143,7 +144,8 @@ struct Parked {
 struct Wake {
     friend bool operator==(const Wake&, const Wake&) = default;
 };
-// Its own logs will not grow any more, and it has listed their ends.
+// To a subscriber: its own logs will not grow any more, and it has listed their ends. To a keeper: the same of the
+// copies that it no longer keeps.
 struct Leaving {
     friend bool operator==(const Leaving&, const Leaving&) = default;
 };

@@ -62,6 +62,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto name = wire::parse_segment_path(text))
         require(wire::segment_path(name->first, name->second) == text);
     (void)wire::decode_event_state(wire::with_checksum(input));
+    base::Bytes journal(input.begin(), input.end());
+    wire::append_record(journal, {}, wire::RecordKind::batch, 0, input);
+    (void)wire::read_journal(journal);
     if (wire::check_pattern(text)) require(wire::covers(text, text) && wire::overlaps(text, "**"));
     if (const auto query = wire::decode_holders_query(input))
         require(wire::decode_holders_query(wire::encode(*query)) == *query);

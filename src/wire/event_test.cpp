@@ -212,19 +212,31 @@ TEST(EventFiles, ALoneReadingTakes150BytesAtMost) {
 TEST(EventFiles, TheStateHasOneForm) {
     const EventState state{5,
                            300,
-                           {{{}, {{3}, true}}},
-                           {{{{}, "a"}, {RunSet({{1, 2}, {1, 3}, 1}), {1, 1}, 8, 9, {{"a/c"}, {1, 3}}}}},
+                           {{{}, {{3}, true, {4}}}},
+                           {{{{}, "a"}, {RunSet({{1, 2}, {1, 3}, 1}), {1, 1}, 8, 9, {{"a/c"}, {1, 3}}, {1, 2}}}},
                            {"a/b"},
                            {"**"},
-                           7};
+                           7,
+                           {"a/d"},
+                           {{{}, {6, {{{{}, "b"}, {{{{1, 0}, {1, 4}}}, {1, 5}}}}}}}};
     base::Bytes bytes = encode(state);
     EXPECT_EQ(base::hex_encode(bytes),
-              "54f0c78c5c6872f805ac02010000000000000000000000000000000000000000000000000000000000000000000000000000"
-              "0003010100000000000000000000000000000000000000000000000000000000000000000161010000000000000001020100"
-              "000000000000010108090103612f630000000000000001030103612f6201022a2a07");
+              "85f84361c802b91c05ac02010000000000000000000000000000000000000000000000000000000000000000000000000000"
+              "0003010401000000000000000000000000000000000000000000000000000000000000000001610100000000000000010201"
+              "00000000000000010108090103612f630000000000000001030000000000000001020103612f6201022a2a070103612f6401"
+              "0000000000000000000000000000000000000000000000000000000000000000060100000000000000000000000000000000"
+              "00000000000000000000000000000000016201000000000000000100000000000000000104000000000000000105");
     EXPECT_EQ(*decode_event_state(bytes), state);
     bytes.back() ^= 1U;
     EXPECT_FALSE(decode_event_state(bytes));
+}
+
+TEST(EventJournal, SkipsATornRecord) {
+    const JournalEntry entry{9, {{}, "a"}, {RunSet({{1, 2}, {1, 3}, 1}), {1, 1}, 8, 9}};
+    const base::Bytes record = encode(entry);
+    base::Bytes file(record.begin(), record.end() - 5);
+    file.insert(file.end(), record.begin(), record.end());
+    EXPECT_EQ(read_journal(file), std::vector{entry});
 }
 
 TEST(HoldersPage, TheLargestFitsAReply) {

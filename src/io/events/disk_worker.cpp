@@ -52,9 +52,10 @@ base::Status list_log_files(const fs::path& root, const std::string& folder, int
 }
 
 base::Status list_event_files(const fs::path& root, DiskResult& result) {
-    const std::string state(services::topics::kStateFile);
-    std::error_code error;
-    if (const auto size = fs::file_size(root.parent_path() / state, error); !error) result.files[state] = size;
+    for (const std::string_view name : {services::topics::kStateFile, services::topics::kJournalFile}) {
+        std::error_code error;
+        if (const auto size = fs::file_size(root.parent_path() / name, error); !error) result.files.emplace(name, size);
+    }
     return list_log_files(root, "", 0, result);
 }
 
@@ -107,6 +108,7 @@ base::Status write_log_file(const fs::path& home, const fs::path& name, const Di
     if (is_new && std::cmp_greater(size, op.data.size()) &&
         ::ftruncate(file.get(), static_cast<off_t>(op.data.size())) != 0)
         return log_file_error(path, "truncate");
+    if (!op.is_synced) return {};
     if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
     return is_new ? sync_log_folders(home, name) : base::Status();
 }

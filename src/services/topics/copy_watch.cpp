@@ -13,6 +13,7 @@ CopyWatch::CopyWatch(const Parts& parts, AwayKeepers away)
       store_(parts.store),
       state_(parts.state),
       publisher_(parts.publisher),
+      holdings_(parts.holdings),
       away_(std::move(away)) {}
 
 void CopyWatch::look_soon() {
@@ -30,8 +31,9 @@ void CopyWatch::on_copy_changed(const Log& log) {
 // The log gets one line a minute for each subject.
 void CopyWatch::on_incident(const Incident& incident) {
     const auto [entry, is_new] = incidents_.try_emplace(incident.subject);
+    entry->second.first = incident.text;
     if (!is_new && port_.now() - entry->second.second < kCopyPatience) return;
-    entry->second = {incident.text, port_.now()};
+    entry->second.second = port_.now();
     port_.report(Warning{incident.text});
     look_at_ = port_.now();
 }
@@ -70,10 +72,13 @@ bool CopyWatch::add_away_keepers(Issues& issues) {
     for (const base::EndpointId& keeper : away_()) {
         const base::TimePoint since = away_since_[keeper] = before.contains(keeper) ? before.at(keeper) : port_.now();
         if (port_.now() - since >= kCopyPatience)
-            issues["keeper " + keeper.hex()] = "keeper " + keeper.short_hex() +
-                                               " is away, so new events have one copy less. If it is gone for good, "
-                                               "remove it, or run 'grapevine purge --keeper " +
-                                               keeper.short_hex() + "'";
+            issues["keeper " + keeper.hex()] =
+                "keeper " + keeper.short_hex() +
+                (state_.keepers().at(keeper).keeps.empty() ? " is away, and has not handed over its events"
+                                                           : " is away, so new events have one copy less") +
+                ". If it is gone for good, "
+                "remove it, or run 'grapevine purge --keeper " +
+                keeper.short_hex() + "'";
     }
     return !away_since_.empty();
 }
@@ -95,18 +100,16 @@ bool CopyWatch::add_holes(Issues& issues) {
 }
 
 void CopyWatch::add_retired(Issues& issues) const {
-    if (state_.retired().empty()) return;
-    std::map<std::string, std::uint64_t> by_tenant;
+    if (holdings_.sole.empty()) return;
+    std::set<std::string> tenants;
     for (const auto& [id, log] : store_.logs())
-        if (publisher_.copies(id) == nullptr) by_tenant[id.tenant] += log.events_from({});
-    for (const auto& [tenant, events] : by_tenant) {
-        const auto keeps_it = [&name = tenant](const auto& keeper) { return keeper.second.keeps.may_contain(name); };
-        if (events > 0 && wire::within_tenant(config_.keep, tenant).empty() &&
-            std::ranges::none_of(state_.keepers(), keeps_it))
+        if (!log.inventory.events.empty()) tenants.insert(id.tenant);
+    for (const std::string& tenant : tenants)
+        if (holdings_.sole.may_contain(tenant) && wire::within_tenant(config_.keep, tenant).empty())
             issues["copies left of " + tenant] =
-                "tenant " + tenant + " has no keeper any more. This node still serves " + std::to_string(events) +
-                " of its events, but no reader waits for it while it is away. Start a keeper, or purge them";
-    }
+                "tenant " + tenant +
+                ": no keeper has taken over all that this node kept; compare them in 'grapevine topics'. Run a keeper "
+                "with the same patterns and retention, or purge the tenant here";
 }
 
 void CopyWatch::on_deadline() {

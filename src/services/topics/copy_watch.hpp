@@ -7,7 +7,7 @@
 //  2. A keeper says so when another keeper of its tenants has been away for as long, and when it has lost events or
 //     has a hole. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
 //  3. An incident, such as a damaged file, is shown for kIncidentShownFor.
-//  4. A node says so when it has copies of a tenant that neither it nor any known node keeps now.
+//  4. A node says so when it has copies of a tenant that it no longer keeps, until a keeper has taken them over.
 //
 // It looks every kCopiesLookedAt, and only while one of these may hold.
 
@@ -35,11 +35,13 @@ public:
         Store& store;
         const StateFile& state;
         const Publisher& publisher;
+        const wire::Holdings& holdings;
     };
     CopyWatch(const Parts& parts, AwayKeepers away);
 
     // Something has changed that may make one of the rules hold.
     void look_soon();
+    void look_now() { look_at_ = port_.now(); }
     // The copy may have got a hole.
     void on_copy_changed(const Log& log);
     void on_incident(const Incident& incident);
@@ -67,6 +69,7 @@ private:
     Store& store_;
     const StateFile& state_;
     const Publisher& publisher_;
+    const wire::Holdings& holdings_;
     AwayKeepers away_;
     std::map<wire::LogId, Hole> holes_;
     std::map<base::EndpointId, base::TimePoint> away_since_;

@@ -37,11 +37,12 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       store_({config_, port, state_, counters_, *this}, self_, [this](DiskOp op) { return submit(std::move(op)); }),
       publisher_({config_, port, store_, state_, key, rng, counters_},
                  [this](DiskOp op) { return submit(std::move(op)); }),
+      peer_gaps_(config_, store_, state_),
       holder_(
-          {config_, port, links_, store_, state_, publisher_, counters_}, self_,
+          {config_, port, links_, store_, state_, publisher_, peer_gaps_, counters_}, self_,
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
-      keeper_(port, store_, holder_, counters_),
-      watch_({config_, port, store_, state_, publisher_}, [this] { return away_keepers(config_.keep); }),
+      keeper_(port, store_, holder_, peer_gaps_, counters_),
+      watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}) {
     for (const std::string& pattern : config_.keep)
         holdings_.keeps.add(wire::tenant_of(pattern));
@@ -80,6 +81,8 @@ void Engine::on_loaded() {
     for (const auto& [id, log] : store_.logs())
         id.publisher == self_ ? holdings_.publishes.add(id.tenant) : watch_.on_copy_changed(log);
     retire_unkept();
+    find_sole_copies();
+    check_publish_grants();
     if (!holdings_.all().empty()) watch_.look_soon();
     update_holdings();
     if (config_.keep.empty() || is_draining_) return;
@@ -93,13 +96,62 @@ void Engine::on_loaded() {
 void Engine::retire_unkept() {
     std::map<std::string, std::uint64_t> oldest_ms;
     for (const auto& [id, log] : store_.logs()) {
-        if (id.publisher == self_) continue;
+        if (id.publisher == self_ && !state_.has_kept(id.tenant)) continue;
         std::uint64_t& oldest = oldest_ms.try_emplace(id.tenant, log.inventory.oldest_ms).first->second;
         oldest = std::min(oldest, log.inventory.oldest_ms);
     }
+    for (const wire::LogId& id : peer_gaps_.logs())
+        oldest_ms.try_emplace(id.tenant, 0);
     state_.set_keep(config_.keep, oldest_ms);
     for (const std::string& pattern : state_.retired())
         holdings_.retired.add(wire::tenant_of(pattern));
+}
+
+// A tenant counts until each of its retired patterns has a successor, or its copies have expired.
+void Engine::find_sole_copies() {
+    is_sole_stale_ = false;
+    if (holdings_.retired.empty()) return;
+    const auto has_successor = [&](std::string_view pattern) {
+        return std::ranges::any_of(successors_, [&](const auto& entry) {
+            return !state_.keepers().at(entry.first).is_remote && wire::covers(entry.second, pattern);
+        });
+    };
+    std::set<std::string_view> tenants;
+    for (const auto& [id, log] : store_.logs())
+        if (!log.inventory.events.empty() && log.inventory.oldest_ms <= state_.retired_ms()) tenants.insert(id.tenant);
+    holdings_.sole = {};
+    for (const std::string_view tenant : tenants)
+        if (!std::ranges::all_of(wire::within_tenant(state_.retired(), tenant), has_successor))
+            holdings_.sole.add(tenant);
+    watch_.look_now();
+}
+
+void Engine::on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) {
+    if (!state_.keepers().contains(keeper)) return;
+    successors_[keeper] = patterns;
+    is_sole_stale_ = true;
+}
+
+void Engine::set_publish_grants(wire::Patterns patterns) {
+    publish_grants_ = std::move(patterns);
+    if (is_loaded_) check_publish_grants();
+}
+
+// Readers do not ask a publisher without a grant, so only this node can tell that its events were withdrawn.
+void Engine::check_publish_grants() {
+    const wire::Patterns before = std::exchange(state_.publish_grants(), publish_grants_);
+    if (before == publish_grants_) return;
+    publisher_.each_log([&](const Log& log, const Copies&) {
+        state_.save_soon();
+        const std::uint64_t events = log.events_from(log.inventory.copied);
+        for (const std::string& pattern : wire::within_tenant(before, log.id.tenant))
+            if (events > 0 && !wire::covers(publish_grants_, pattern))
+                on_incident({"withdrawn " + log.id.tenant, "tenant " + log.id.tenant +
+                                                               ": this node has lost its --publish for '" + pattern +
+                                                               "' with " + std::to_string(events) +
+                                                               " events uncopied. Those that it may no longer publish "
+                                                               "reach no reader until they are granted again"});
+    });
 }
 
 void Engine::update_holdings() {
@@ -112,6 +164,7 @@ void Engine::on_appended(const Log& log) {
     holder_.on_changed(
         log.id, is_in_order && batch.previous_epoch == batch.from.epoch ? Holder::Urgency::lazy : Holder::Urgency::now);
     if (log.id.publisher != self_) {
+        if (is_in_order) peer_gaps_.on_appended(log);
         const Extent* before = log.extent_after({batch.previous_epoch, batch.from.offset - 1});
         if (batch.previous_epoch != 0 && (before == nullptr || before->from >= batch.previous_end()))
             watch_.on_copy_changed(log);
@@ -134,11 +187,12 @@ void Engine::on_changed(Log& log, Store::Change change) {
         holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
     if (change == revised && log.id.publisher != self_) watch_.on_copy_changed(log);
-    if (change == expired && !holdings_.retired.empty()) watch_.look_soon();
+    if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
     if (log.id.publisher == self_ || change == failed) return;
+    if (change == written) keeper_.retry_denied(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
     if (change == written || change == revised || change == cleared) keeping_->tell_kept(log.id);
 }
@@ -160,11 +214,14 @@ void Engine::forget_expired_logs() {
 base::Result<std::uint64_t> Engine::purge(const Purge& what) {
     if (!store_.loaded()) return tl::unexpected(store_.loaded().error());
     publisher_.run();
+    const auto matches = [&](const wire::LogId& id) {
+        return (what.tenant.empty() || id.tenant == what.tenant) &&
+               what.publisher.value_or(id.publisher) == id.publisher;
+    };
     std::vector<wire::LogId> logs;
     for (const auto& [id, log] : store_.logs())
-        if ((what.tenant.empty() || id.tenant == what.tenant) && what.publisher.value_or(id.publisher) == id.publisher)
-            logs.push_back(id);
-    if (logs.empty())
+        if (matches(id)) logs.push_back(id);
+    if (!peer_gaps_.purge(matches) && logs.empty())
         return base::fail(base::ErrorCode::not_found,
                           "this node has no log" + (what.tenant.empty() ? "" : " of tenant '" + what.tenant + "'") +
                               (what.publisher ? " by publisher " + what.publisher->short_hex() : ""));
@@ -180,6 +237,8 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
 
 void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
+    if (successors_.contains(id)) is_sole_stale_ = true;
+    if (keeper.awaited().empty()) successors_.erase(id);
     // A keeper does not know that it was forgotten meanwhile. It confirms a log again when that is listed.
     if (keeper.keeps.empty())
         publisher_.forget_keeper(id);
@@ -207,7 +266,7 @@ void Engine::on_keeper_link(const base::EndpointId& keeper, const wire::Patterns
 std::vector<base::EndpointId> Engine::away_keepers(const wire::Patterns& patterns) const {
     std::vector<base::EndpointId> away;
     for (const auto& [id, keeper] : state_.keepers())
-        if (!keeper.is_remote && !port_.is_member(id) && keeper.keeps.may_match(patterns)) away.push_back(id);
+        if (!keeper.is_remote && !port_.is_member(id) && keeper.awaited().may_match(patterns)) away.push_back(id);
     return away;
 }
 
@@ -215,7 +274,7 @@ void Engine::drain() {
     if (std::exchange(is_draining_, true)) return;
     publisher_.run();
     hand_over_.begin();
-    if (!store_.logs().empty()) state_.save();
+    if (!store_.logs().empty() || !state_.peer_gaps().empty()) state_.save();
     if (keeping_) keeping_->sources().close_all();
     keeping_.reset();
 }
@@ -290,7 +349,8 @@ wire::Patterns Engine::wanted() const {
 
 void Engine::set_holder(const HolderInfo& holder) {
     if (holder.id != self_) hand_over_.on_member();
-    if (!holder.is_remote) set_keeper(holder.id, {holder.holdings.keeps});
+    peer_gaps_.on_holdings(holder.id, holder.holdings);
+    if (!holder.is_remote) set_keeper(holder.id, {holder.holdings.keeps, false, holder.holdings.sole});
     if (holder.holdings.all().empty() && !holder.is_seed) return remove_holder(holder.id);
     if (std::exchange(holders_[holder.id], holder) == holder) return;
     each(*this, [&](Subscription& subscription) { subscription.sources().set(holder); });
@@ -298,6 +358,7 @@ void Engine::set_holder(const HolderInfo& holder) {
 
 void Engine::remove_holder(const base::EndpointId& id) {
     if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
+    peer_gaps_.on_holdings(id, {});
     if (holders_.erase(id) > 0) each(*this, [&](Subscription& subscription) { subscription.sources().remove(id); });
 }
 
@@ -317,8 +378,8 @@ void Engine::on_wake(const base::EndpointId& holder) {
 }
 
 bool Engine::has_work() const {
-    bool any =
-        publisher_.has_work() || holder_.has_work() || links_.has_work() || store_.has_work() || !memory_ops_.empty();
+    bool any = publisher_.has_work() || holder_.has_work() || links_.has_work() || store_.has_work() ||
+               !memory_ops_.empty() || is_sole_stale_;
     if (!any && is_loaded_) each(*this, [&](const Subscription& one) { any = any || one.has_work(); });
     return any;
 }
@@ -332,6 +393,7 @@ void Engine::run() {
         });
     forget_expired_logs();
     holder_.run();
+    if (is_sole_stale_) find_sole_copies();
     links_.flush();
     store_.run();
     run_memory_ops();

@@ -77,6 +77,8 @@ public:
     void set_holder(const HolderInfo& holder);
     void remove_holder(const base::EndpointId& id);
     void set_searching(bool is_searching);
+    // What this node may publish; at most wire::kPatternsMax.
+    void set_publish_grants(wire::Patterns patterns);
     // It is not expected back. False: it was not known as a keeper.
     bool forget_keeper(const base::EndpointId& id);
     // Returns how many events it has deleted. Errors: not_found, busy (the logs are being opened).
@@ -112,11 +114,14 @@ private:
     void on_wake(const base::EndpointId& holder) override;
     void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
     [[nodiscard]] std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const override;
+    void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
     void set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
     void forget_expired_logs();
     void run_memory_ops();
     void on_loaded();
     void retire_unkept();
+    void find_sole_copies();
+    void check_publish_grants();
     void update_holdings();
     void introduce_holders(Subscription& subscription);
     [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_, state_}; }
@@ -140,12 +145,16 @@ private:
     StateFile state_;
     Store store_;
     Publisher publisher_;
+    PeerGaps peer_gaps_;
     Holder holder_;
     Keeper keeper_;
     CopyWatch watch_;
     HandOver hand_over_;
     std::size_t expired_logs_max_ = kDormantLogsMax;  // Until some are forgotten.
     wire::Holdings holdings_;
+    wire::Patterns publish_grants_{"**"};
+    std::map<base::EndpointId, wire::Patterns> successors_;  // Known keepers that have taken over retired copies.
+    bool is_sole_stale_ = false;
     std::map<base::EndpointId, HolderInfo> holders_;  // As many as the directories have.
     std::optional<base::TimePoint> searching_since_;
     bool is_loaded_ = false, is_draining_ = false, has_searched_ = false;

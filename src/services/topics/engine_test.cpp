@@ -55,7 +55,7 @@ TEST_F(EngineTest, ALogStaysWithinItsSizeAndAQuotaRefusesInstead) {
     publish(node, Lines(200, std::string(1000, 'x')));
     std::size_t bytes = 0;
     for (const auto& [path, file] : node.disk.files)
-        bytes += file.size();
+        bytes += path == kJournalFile ? 0 : file.size();
     EXPECT_LE(bytes, 64U << 10U);
     EXPECT_GE(bytes, 48U << 10U);
     publish(node, {std::string(6000, 'y')}, "small/a");
@@ -81,7 +81,10 @@ TEST_F(EngineTest, AFullDiskIsAnErrorAndWhatWasAcknowledgedStays) {
 
 TEST_F(EngineTest, ATornTailIsIgnoredAndSaid) {
     World::Node& node = start();
-    publish(node, {"whole", "torn"});
+    publish(node, {"whole"});
+    const base::Bytes journal = node.disk.files.at(std::string(kJournalFile));
+    publish(node, {"torn"});
+    node.disk.files[std::string(kJournalFile)] = journal;  // As if that write had never ended.
     file_with(node, "torn").pop_back();
     restart(node);
     ASSERT_EQ(node.warnings.size(), 1U);

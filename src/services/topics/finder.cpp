@@ -20,11 +20,19 @@ wire::Patterns shared_by(const wire::Peering* peering) {
     return shared;
 }
 
-bool may_publish_any(const wire::Peering& peering, const wire::Patterns& patterns) {
-    return std::ranges::any_of(peering.visitors.topics, [&](const wire::TopicGrant& grant) {
+bool grants_any(const std::vector<wire::TopicGrant>& grants, wire::TopicRight right, const wire::Patterns& patterns) {
+    return std::ranges::any_of(grants, [&](const wire::TopicGrant& grant) {
         const auto overlaps = [&](std::string_view pattern) { return wire::overlaps(grant.pattern, pattern); };
-        return grant.right == wire::TopicRight::publish && std::ranges::any_of(patterns, overlaps);
+        return grant.right == right && std::ranges::any_of(patterns, overlaps);
     });
+}
+
+bool may_publish_any(const wire::Peering& peering, const wire::Patterns& patterns) {
+    return grants_any(peering.visitors.topics, wire::TopicRight::publish, patterns);
+}
+
+bool only_keeps(const wire::Peering* peering) {
+    return peering != nullptr && !may_publish_any(*peering, {"**"});
 }
 
 }  // namespace
@@ -43,7 +51,7 @@ std::vector<wire::HoldingMesh> Finder::backbone_meshes() const {
         const auto heard_at = [](const auto& entry) { return entry.second.heard_at; };
         const wire::MeshHoldings& holdings =
             std::ranges::max_element(mesh.speakers, {}, heard_at)->second.summary.holdings;
-        if (name != context_.config.mesh && (!holdings.tenants.empty() || credentials_.peering(name) != nullptr))
+        if (name != context_.config.mesh && (!holdings.tenants.empty() || mesh.authority))
             meshes.push_back({name, holdings, mesh.authority.has_value()});
     }
     return meshes;
@@ -96,7 +104,7 @@ void Finder::on_gateway(const base::EndpointId& id, std::uint32_t elsewhere) {
 
 bool Finder::is_wanted(const wire::HoldingMesh& mesh, const wire::Patterns& patterns) const {
     const wire::Peering* peering = credentials_.peering(mesh.mesh);
-    const bool may_read = peering != nullptr ? may_publish_any(*peering, {"**"})
+    const bool may_read = peering != nullptr ? !shared_by(peering).empty()
                           : mesh.is_closed   ? credentials_.authority_of_visit(mesh.mesh).has_value()
                                              : !credentials_.authority();
     return may_read && mesh.holdings.tenants.may_match(patterns);
@@ -105,6 +113,7 @@ bool Finder::is_wanted(const wire::HoldingMesh& mesh, const wire::Patterns& patt
 bool Finder::is_searching() const {
     if (!has_meshes_ && !gateways_.empty() && !wanted_.empty()) return true;
     return std::ranges::any_of(meshes_, [&](const auto& entry) {
+        if (entry.second.inquiry.has_failed && only_keeps(credentials_.peering(entry.first))) return false;
         return !entry.second.version && !entry.second.drop_at && is_wanted(entry.second.listed, wanted_);
     });
 }
@@ -118,12 +127,18 @@ std::vector<std::string> Finder::unreached(const wire::Patterns& patterns) const
             (peering == nullptr || may_publish_any(*peering, patterns)))
             all.push_back("mesh " + name + " has not named its holders");
     }
+    const auto is_absent = [&](const std::string& name) { return !meshes_.contains(name) || meshes_.at(name).drop_at; };
     for (const fabric::Pin& pin : credentials_.pins()) {
         const wire::Peering* peering = credentials_.peering(pin.mesh);
-        const auto mesh = meshes_.find(pin.mesh);
-        if (peering != nullptr && may_publish_any(*peering, patterns) &&
-            (mesh == meshes_.end() || mesh->second.drop_at))
+        if (peering != nullptr && may_publish_any(*peering, patterns) && is_absent(pin.mesh))
             all.push_back("no gateway of this mesh hears of the peered mesh " + pin.mesh);
+    }
+    for (const base::ByteView bytes : credentials_.visit_tickets()) {
+        const auto ticket = wire::read_ticket(bytes);
+        if (ticket && credentials_.peering(ticket->value.mesh) == nullptr && is_absent(ticket->value.mesh) &&
+            grants_any(ticket->value.topics, wire::TopicRight::subscribe, patterns))
+            all.push_back("no gateway of this mesh hears of mesh " + ticket->value.mesh +
+                          ", for which this node has a ticket");
     }
     return all;
 }
@@ -148,7 +163,7 @@ void Finder::end(Inquiry& inquiry, bool has_succeeded) {
     constexpr base::Duration kPauseMax = std::chrono::minutes(2);
     const base::Duration pause = has_succeeded ? kRetryMin : inquiry.backoff;
     const base::Duration next = std::clamp(pause * 5 / 4, std::min(2 * pause, kRetryMax), kPauseMax);
-    inquiry = {false, context_.kernel.now() + pause, next};
+    inquiry = {false, context_.kernel.now() + pause, next, !has_succeeded};
     is_dirty_ = true;
 }
 
@@ -232,7 +247,8 @@ void Finder::set_holders(const std::string& name, Mesh& mesh, const std::vector<
         if (context_.directory.find(holder.id) != nullptr) continue;
         if (mesh_of_.try_emplace(holder.id, name).first->second != name) continue;
         mesh.holders[holder.id] = holder.type;
-        engine_.set_holder({holder.id, holder.holdings, holder.started_unix_ms, true, false, mesh.shared});
+        engine_.set_holder({holder.id, holder.holdings, holder.started_unix_ms, true, false, mesh.shared,
+                            only_keeps(credentials_.peering(name))});
     }
     for (const auto& [id, type] : before) {
         if (mesh.holders.contains(id)) continue;

@@ -61,6 +61,7 @@ private:
         bool is_under_way = false;
         base::TimePoint retry_at{};
         base::Duration backoff = kRetryMin;
+        bool has_failed = false;
     };
     struct Mesh {
         wire::HoldingMesh listed;

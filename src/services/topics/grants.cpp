@@ -53,6 +53,16 @@ base::Status Grants::may_anywhere(wire::TopicRight right, std::string_view patte
     return may(self_, right, pattern);
 }
 
+std::optional<wire::Patterns> Grants::own_publish_grants() {
+    if (!credentials_.authority()) return wire::Patterns{"**"};
+    const wire::SignedTicket* ticket = open(credentials_.own_ticket());
+    if (ticket == nullptr) return std::nullopt;
+    wire::Patterns patterns;
+    for (const wire::TopicGrant& grant : ticket->value.topics)
+        if (grant.right == wire::TopicRight::publish) patterns.push_back(grant.pattern);
+    return patterns;
+}
+
 bool Grants::is_known(base::ByteView ticket, const base::EndpointId& node) {
     const wire::SignedTicket* opened = open(ticket);
     if (opened == nullptr || opened->value.node != node) return false;

@@ -29,6 +29,8 @@ public:
                               std::string_view pattern);
     // Whether it is this node's, and of such an authority.
     [[nodiscard]] bool is_known(base::ByteView ticket, const base::EndpointId& node);
+    // Nothing: this node has no ticket for its closed mesh.
+    [[nodiscard]] std::optional<wire::Patterns> own_publish_grants();
 
 private:
     static constexpr std::size_t kTicketsMax = 4096;  // Remembered. Beyond it all are forgotten.

@@ -12,6 +12,7 @@ Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit
       store_(parts.store),
       state_(parts.state),
       publisher_(parts.publisher),
+      peer_gaps_(parts.peer_gaps),
       counters_(parts.counters),
       self_(self),
       submit_(std::move(submit)),
@@ -105,7 +106,7 @@ void Holder::serve(LinkId link, Reader& reader) {
                 return wait_until(close_stuck_at_, kStuckAfter);
             }
             send_next(link, reader);
-        } else if (is_leaving_ && is_other_subscriber(reader) && !reader.knows_of_leaving && !reader.fetch) {
+        } else if (owes_leaving(reader) && !reader.fetch) {
             send_leaving(link, reader);
         } else {
             break;
@@ -135,6 +136,8 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         on_park(link, reader);
     } else if (std::holds_alternative<wire::HandedOver>(frame)) {
         reader.has_all = reader.knows_of_leaving;
+        if (reader.has_all && reader.open->role == wire::ReaderRole::keeper)
+            listener_.on_taken_over(reader.peer, reader.open->patterns);
     } else {
         return base::invalid("a frame that only holders send");
     }
@@ -157,6 +160,8 @@ base::Status Holder::on_open(Reader& reader, wire::OpenLogs open) {
     if (reader.open->role == wire::ReaderRole::keeper) listener_.on_keeper_link(reader.peer, reader.open->patterns);
     for (const auto& [id, log] : store_.logs())
         if (is_for(reader, id)) reader.to_list.insert(id);
+    for (const wire::LogId& id : peer_gaps_.logs())
+        if (is_for(reader, id)) reader.to_list.insert(id);
     return {};
 }
 
@@ -168,6 +173,12 @@ void Holder::announce_leaving() {
 
 bool Holder::is_other_subscriber(const Reader& reader) const {
     return reader.peer != self_ && reader.open && reader.open->role == wire::ReaderRole::subscriber;
+}
+
+bool Holder::owes_leaving(const Reader& reader) const {
+    if (reader.knows_of_leaving) return false;
+    return reader.open->role == wire::ReaderRole::keeper ? !state_.retired().empty()
+                                                         : is_leaving_ && is_other_subscriber(reader);
 }
 
 void Holder::send_leaving(LinkId link, Reader& reader) {
@@ -233,6 +244,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
+    peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Or readers would wait for the disk.
         cut(listed.spans, listed.end);

@@ -22,6 +22,7 @@
 
 #include "services/topics/block_cache.hpp"
 #include "services/topics/links.hpp"
+#include "services/topics/peer_gaps.hpp"
 #include "services/topics/publisher.hpp"
 #include "services/topics/sleepers.hpp"
 #include "services/topics/store.hpp"
@@ -50,6 +51,7 @@ public:
         Store& store;
         StateFile& state;
         Publisher& publisher;
+        const PeerGaps& peer_gaps;
         Counters& counters;
     };
     class Listener {
@@ -58,6 +60,8 @@ public:
         virtual void on_wake(const base::EndpointId& holder) = 0;
         // It has the right to keep these.
         virtual void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
+        // It has all copies of these that this node has.
+        virtual void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
         [[nodiscard]] virtual std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const = 0;
 
     protected:
@@ -142,6 +146,7 @@ private:
     base::Status on_open(Reader& reader, wire::OpenLogs open);
     base::Status check_rights(const Reader& reader);
     [[nodiscard]] bool is_other_subscriber(const Reader& reader) const;
+    [[nodiscard]] bool owes_leaving(const Reader& reader) const;
     void send_leaving(LinkId link, Reader& reader);
     void on_park(LinkId link, Reader& reader);
     void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
@@ -179,6 +184,7 @@ private:
     Store& store_;
     StateFile& state_;
     Publisher& publisher_;
+    const PeerGaps& peer_gaps_;
     Counters& counters_;
     base::EndpointId self_;
     SubmitOp submit_;

@@ -128,6 +128,8 @@ void Holder::send_end(LinkId link, Reader& reader, std::uint64_t number, wire::P
         const Log* log = store_.find(read.log);
         if (log != nullptr && is_before_start(read, log->inventory.newest_ms, kUnknownTime))
             read.sent = std::max(read.sent, log->inventory.events.end());
+        if (read.published_before_ms > kUnknownTime)
+            read.sent = std::max(read.sent, peer_gaps_.end_before(read.log, read.stored_before_ms));
         links_.send(link, wire::ReadBegin{number, read.sent});
         return end_read(reader, number);
     }

@@ -68,6 +68,36 @@ void Keeper::on_denied(const wire::Batch& batch, std::string_view topic) {
     if (const auto log = store_.find_or_add(batch.log)) store_.note_denied(**log, topic, batch.end());
 }
 
+bool Keeper::can_retain(const wire::Batch& batch, base::ByteView ticket) {
+    if (store_.can_retain(batch, ticket)) return true;
+    peer_gaps_.on_left_out(batch);
+    holder_.on_changed(batch.log, Holder::Urgency::now);
+    return false;
+}
+
+void Keeper::on_listing(const Source& keeper) {
+    peer_gaps_.on_listing(keeper);
+    if (asked_.size() == wire::kKnownKeepersMax || !asked_.insert(keeper.info.id).second) return;
+    for (const auto& [id, holding] : keeper.logs) {
+        Log* log = id.publisher == keeper.info.id || holding.spans.empty() ? nullptr : store_.find(id);
+        if (log == nullptr || log->inventory.denied.until <= holding.spans.front().from) continue;
+        to_retry_.insert(id);
+        retry_denied(*log);
+    }
+}
+
+void Keeper::retry_denied(Log& log) {
+    if (log.tail.empty() && to_retry_.erase(log.id) > 0) store_.reopen_denied(log);
+}
+
+bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans) {
+    if (spans.empty()) return true;
+    const Log* log = store_.find(id);
+    if (log == nullptr || log->suspects > 0 || to_retry_.contains(id)) return false;
+    return log->floor <= spans.front().from && spans.back().to <= log->first_unwritten() &&
+           log->done().count_lacking(spans) == 0;
+}
+
 std::optional<wire::LogKept> Keeper::synced(const wire::LogId& id) {
     Log* log = store_.find(id);
     if (log == nullptr) return wire::LogKept{id.tenant, {}};

@@ -8,6 +8,8 @@
 //  2. It confirms a position to the publisher only when it has synced all that the publisher lists before it, and no
 //     segment of that log is under suspicion.
 //  3. It leaves out topics that the publisher may not publish here, says so to it, and fetches them when it may.
+//     Once in each run it also asks each other keeper, which may have taken them under an earlier ticket.
+//  4. It leaves out a batch that is larger than its retention size, which would evict all of the tenant.
 
 #include <set>
 
@@ -21,14 +23,16 @@ inline constexpr std::uint64_t kKeeperUnwrittenMax = 32U << 20U;  // Of all logs
 class Keeper final : public Sink {
 public:
     // All outlive this.
-    Keeper(Port& port, Store& store, Holder& holder, Counters& counters)
-        : port_(port), store_(store), holder_(holder), counters_(counters) {}
+    Keeper(Port& port, Store& store, Holder& holder, PeerGaps& peer_gaps, Counters& counters)
+        : port_(port), store_(store), holder_(holder), peer_gaps_(peer_gaps), counters_(counters) {}
 
     // With all that the store need not fetch.
     [[nodiscard]] wire::Cursor cursor(const base::EndpointId& self) const;
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
     // Tells health whether the log's tenant has room, also while no holder offers more of it.
     bool review_room(const Log& log);
+    // Rule 3, when the log has been written.
+    void retry_denied(Log& log);
     void on_log_forgotten() { note(kNewLogs, {}); }
 
     [[nodiscard]] bool is_full() const override { return store_.unwritten_bytes() >= kKeeperUnwrittenMax; }
@@ -45,11 +49,17 @@ private:
     [[nodiscard]] wire::RunSet reopen(const wire::LogId& id, wire::Position end, const wire::RunSet& done) override;
     [[nodiscard]] std::optional<wire::LogKept> synced(const wire::LogId& id) override;
     void on_denied(const wire::Batch& batch, std::string_view topic) override;
+    [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket) override;
+    void on_listing(const Source& keeper) override;
+    [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 
     Port& port_;
     Store& store_;
     Holder& holder_;
+    PeerGaps& peer_gaps_;
     Counters& counters_;
+    std::set<base::EndpointId> asked_;  // Keepers, for rule 3; at most wire::kKnownKeepersMax.
+    std::set<wire::LogId> to_retry_;
     std::set<std::string> stopped_;  // Subjects of health.
 };
 

@@ -13,10 +13,9 @@ constexpr std::size_t kUnwrittenMax = 2 * wire::kBatchBytesMax;
 
 }  // namespace
 
-LinkId Links::dial(const base::EndpointId& peer, const wire::Patterns& wanted, LinkOwner& owner) {
+LinkId Links::dial(const base::EndpointId& peer, const wire::Patterns& wanted, wire::LogFrameReader::Batches batches,
+                   LinkOwner& owner) {
     const LinkId id{++last_};
-    const auto batches =
-        wanted.empty() ? wire::LogFrameReader::Batches::refused : wire::LogFrameReader::Batches::allowed;
     links_.emplace(id, Link{&owner, wire::LogFrameReader(batches), false, peer == self_});
     if (peer != self_) port_.dial(id, peer, wanted);
     return id;

@@ -51,7 +51,8 @@ public:
         : port_(port), self_(self), acceptor_(acceptor) {}
 
     // Frames may be sent at once.
-    LinkId dial(const base::EndpointId& peer, const wire::Patterns& wanted, LinkOwner& owner);
+    LinkId dial(const base::EndpointId& peer, const wire::Patterns& wanted, wire::LogFrameReader::Batches batches,
+                LinkOwner& owner);
     void close(LinkId id);
     // The five below need a link that is not closed.
     void send(LinkId id, const wire::LogFrame& frame);

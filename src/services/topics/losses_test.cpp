@@ -98,6 +98,35 @@ TEST_F(Losses, ALogWithoutFilesKeepsItsEnd) {
     EXPECT_EQ(node.engine->publish("acme/a", {}, {}, {})->offset, 1U);
 }
 
+TEST_F(Losses, AConfirmationOutlivesACrashOfThePublisher) {
+    World::Node &keeper = start_keeper(), &publisher = start({.has_disk = true, .retention_bytes = 20'000});
+    publish_with_id(publisher, "order", 1);
+    retire(keeper);
+    restart(publisher);
+    publish_with_id(publisher, "uncopied", 2);
+    publish(publisher, Lines(8, std::string(5000, 'x')));
+    publish_with_id(publisher, "order");
+    EXPECT_EQ(publisher.engine->counters().duplicates, 1U);
+    publish_with_id(publisher, "uncopied");
+    EXPECT_EQ(publisher.engine->counters().duplicates, 1U);
+}
+
+TEST_F(Losses, AWithdrawnGrantIsToldToTheReaderAndThePublisher) {
+    World::Node &publisher = start(), &reader = start();
+    publish(publisher, {"one"});
+    const SubscriptionId id = subscribe(reader, "acme/a");
+    (void)read(reader, id);
+    const wire::Cursor cursor = reader.engine->cursor(id);
+    publish(publisher, {"two"});
+    retire(publisher);
+    publisher.ticket = "acme/b";
+    world_.start(publisher);
+    publisher.engine->set_publish_grants({"acme/b"});
+    world_.run_for(2s);
+    EXPECT_EQ(read(reader, resume(reader, cursor)), (Lines{"denied 1..2", "caught up"}));
+    EXPECT_NE(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
+}
+
 TEST_F(Losses, ARetryIsStoredIfTheOriginalWasDroppedUncopied) {
     World::Node &keeper = start_keeper(), &publisher = start();
     retire(keeper);

@@ -36,6 +36,7 @@ struct HolderInfo {
     bool is_remote = false;     // In another mesh.
     bool is_seed = false;       // It is asked even without logs, because it may know of keepers that are away.
     wire::Patterns shared{};    // If its mesh is peered: the topics that it may publish or keep. Empty: all.
+    bool only_keeps = false;    // Its mesh may publish nothing here, so it need not let this one read.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
 
@@ -46,7 +47,7 @@ public:
     [[nodiscard]] virtual base::TimePoint now() const = 0;
     [[nodiscard]] virtual std::uint64_t unix_ms() const = 0;
 
-    // Engine::on_opened() or on_closed() follows. `wanted` are the patterns that the peer will be told, if any.
+    // Engine::on_opened() or on_closed() follows. Unless `wanted` is empty, the peer needs a grant for one of them.
     virtual void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) = 0;
     // Returns how much it took. If that is less than all, Engine::on_writable() follows.
     virtual std::size_t write(LinkId link, base::ByteView data) = 0;

@@ -144,10 +144,10 @@ void Publisher::begin_epoch(OwnLog& own) {
     own.log->highest_epoch = own.epoch = by_clock > last ? by_clock : last + 1 + rng_.below(std::uint64_t{1} << 32U);
 }
 
-// An original does not count if it was lost to damage, was purged, or was dropped before it had its copies.
+// An original does not count if it was lost to damage, was purged, or was dropped before a keeper had it.
 std::optional<wire::Position> Publisher::original_of(OwnLog& own, std::string_view id) {
     const auto position = id.empty() ? std::nullopt : own.ids.find(id, state_.now_ms());
-    if (position && *position < std::max(own.dropped_until, own.log->purge_until)) return std::nullopt;
+    if (position && (*position < own.log->purge_until || own.dropped.at(*position) != nullptr)) return std::nullopt;
     if (!position || *position < own.log->floor || *position >= own.log->end) return position;
     const Extent* extent = own.log->extent_after(*position);
     return extent != nullptr && extent->from <= *position ? position : std::nullopt;
@@ -279,8 +279,10 @@ void Publisher::on_changed(const Log& log, Store::Change change) {
         fail_if(own.for_disk, always<Unacknowledged>, *log.error);
         fail_if(own.for_copies, always<Unacknowledged>, *log.error);
     }
-    if (change == Store::Change::expired && own.copies.reached_by(own.copies.wanted()) < log.floor)
-        own.dropped_until = log.floor;
+    if (change == Store::Change::expired && own.copies.wanted() > 0) {
+        own.dropped.add({log.inventory.copied, log.floor});
+        own.dropped.limit(wire::kListedSpansMax);
+    }
     const auto is_gone = [&](const Unacknowledged& event) {
         const Extent* extent = log.extent_after(event.position);
         return event.position < log.end && (extent == nullptr || extent->from > event.position);
@@ -290,18 +292,27 @@ void Publisher::on_changed(const Log& log, Store::Change change) {
     acknowledge(own);
 }
 
+// Keepers confirm again after a restart, but may be away when a retry comes.
+void Publisher::on_copies_changed(OwnLog& own) {
+    if (const wire::Position copied = own.copies.reached_by(1); copied > own.log->inventory.copied) {
+        own.log->inventory.copied = copied;
+        store_.journal(*own.log);
+    }
+    acknowledge(own);
+}
+
 void Publisher::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
     const auto found = logs_.find(kept.tenant);
     if (found == logs_.end()) return;
     found->second.copies.on_kept(keeper, patterns, kept);
-    acknowledge(found->second);
+    on_copies_changed(found->second);
     store_.review_expiry();
 }
 
 void Publisher::forget_keeper(const base::EndpointId& keeper) {
     for (auto& [tenant, own] : logs_) {
         own.copies.forget(keeper);
-        acknowledge(own);
+        on_copies_changed(own);
     }
     store_.review_expiry();
 }

@@ -101,7 +101,7 @@ private:
         bool has_ids = false;                     // Likewise.
         bool uses_ids = false, was_read = false;  // Since the start.
         EventIds ids{};
-        wire::Position dropped_until{};
+        wire::RunSet dropped{};  // Expired before a keeper had them.
         std::optional<base::TimePoint> told_of_duplicate{};
         std::deque<Unacknowledged> for_disk{}, for_copies{};  // By position.
     };
@@ -117,6 +117,7 @@ private:
     void append(OwnLog& own, std::uint32_t count);
     void seal(OwnLog& own);
     void acknowledge(OwnLog& own);
+    void on_copies_changed(OwnLog& own);
     void fail_if(std::deque<Unacknowledged>& awaited, const std::function<bool(const Unacknowledged&)>& fails,
                  const base::Error& error);
     void read_id_file();

@@ -52,7 +52,7 @@ void Sleepers::start_due() {
         if (!wake.link && wake.at && *wake.at <= port_.now()) {
             if (!port_.is_member(peer)) wake.at.reset();
             if (!wake.at || calls_.size() >= kWakesMax) continue;
-            wake.link = links_.dial(peer, {}, *this);
+            wake.link = links_.dial(peer, {}, wire::LogFrameReader::Batches::refused, *this);
             wake.is_outdated = false;
             wake.at = port_.now() + kWakePatience;
             calls_[*wake.link] = peer;

@@ -22,6 +22,13 @@ protected:
         reader_.engine->unsubscribe(id);
         return lines;
     }
+    World::Node& replace(World::Node& old) {
+        World::Node& next = start_keeper();
+        old.config.keep = {};
+        restart(old);
+        retire(old);
+        return next;
+    }
     void purge(World::Node& node) {
         world_.run_for(2s);
         ASSERT_TRUE(node.engine->purge({"acme"}));
@@ -89,14 +96,140 @@ TEST_F(SoleKeeper, ItServesWhatItNoLongerKeeps) {
     }
     keeper_.disk.files.erase(std::string(kStateFile));
     restart(keeper_);
-    EXPECT_TRUE(reader_.engine->state().keepers().empty());
+    retire(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"incomplete"})) << "it has the only copy";
+    world_.start(keeper_);
     world_.run_for(10s);
-    EXPECT_NE(troubles_of(keeper_).find("has no keeper any more"), std::string::npos);
+    EXPECT_NE(troubles_of(keeper_).find("no keeper has taken over"), std::string::npos);
     start_keeper();
     world_.run_for(10s);
     EXPECT_EQ(troubles_of(keeper_), "");
     retire(keeper_);
     EXPECT_EQ(read_all(), (Lines{"one", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AKeeperThatCannotStoreItsCopiesHasNotTakenOver) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    keep({});
+    World::Node& next = world_.add({true, {"**"}});
+    next.is_disk_full = true;
+    world_.start(next);
+    world_.run_for(10s);
+    EXPECT_FALSE(keeper_.engine->holdings().sole.empty());
+    next.is_disk_full = false;
+    world_.run_for(10s);
+    EXPECT_TRUE(keeper_.engine->holdings().sole.empty());
+}
+
+TEST_F(SoleKeeper, ASmallerKeeperHasNotTakenOverItsOwnEvents) {
+    publish(keeper_, Lines(8, std::string(5000, 'x')));
+    keep({});
+    EXPECT_NE(troubles_of(keeper_), "") << "at once";
+    start({.has_disk = true, .keep = {"**"}, .retention_bytes = 20'000});
+    world_.run_for(10s);
+    EXPECT_NE(troubles_of(keeper_), "");
+    start_keeper();
+    EXPECT_EQ(troubles_of(keeper_), "");
+}
+
+TEST_F(SoleKeeper, ItsSuccessorGetsWhatThePublisherMayNoLongerPublish) {
+    publish(publisher_, {"one"});
+    publish(publisher_, {"two"}, "acme/b");
+    publish(publisher_, {"three"});
+    retire(keeper_);
+    publisher_.ticket = "acme/a";
+    restart(publisher_);
+    start_keeper();
+    world_.run_for(5s);
+    keeper_.config.keep = {};
+    world_.start(keeper_);
+    retire(keeper_);
+    retire(publisher_);
+    EXPECT_EQ(read_on(), (Lines{"one", "two", "three", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AFirstEventThatIsTooLargeIsAGap) {
+    keeper_.config.retention_bytes = 100'000;
+    restart(keeper_);
+    publish(publisher_, {std::string(100'000, 'x'), "two"});
+    retire(publisher_);
+    EXPECT_EQ(read_all(), (Lines{"missing 0..1", "two", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AWipeRightAfterACrashIsAGapUpToTheLastEvent) {
+    publish(publisher_, {"one"});
+    world_.run_for(2s);
+    EXPECT_EQ(read_on(), (Lines{"one", "caught up"}));
+    publish(publisher_, {"two", "three"});
+    retire(publisher_);
+    wipe();
+    restart(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"missing 1..3", "caught up"}));
+}
+
+TEST_F(SoleKeeper, TheJournalStaysSmallAndLosesNothingAtASave) {
+    publish(publisher_, Lines(6000, "x"));
+    retire(publisher_);
+    EXPECT_LE(keeper_.disk.files.at(std::string(kJournalFile)).size(), kJournalBytesMax);
+    wipe();
+    restart(keeper_);
+    EXPECT_EQ(keeper_.engine->shortfall().missing, 6000U);
+}
+
+TEST_F(SoleKeeper, ItsSuccessorsTellWhatItHasLost) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    wipe();
+    restart(keeper_);
+    World::Node& second = replace(keeper_);
+    keeper_.disk.files.clear();
+    world_.start(keeper_);  // As a plain member.
+    restart(second);
+    EXPECT_EQ(read_on(), (Lines{"missing 0..1", "caught up"}));
+    EXPECT_EQ(read_on(), (Lines{"caught up"}));
+    EXPECT_EQ(read(reader_, subscribe(reader_, "acme/**", wire::ReadStart::ago(0))), (Lines{"caught up"}));
+    World::Node& third = replace(second);
+    EXPECT_EQ(read_all(), (Lines{"missing 0..1", "caught up"}));
+    purge(third);
+    EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, ItsSuccessorTellsACursorWhatHasExpired) {
+    EXPECT_EQ(read_on(), (Lines{"caught up"}));
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    purge(keeper_);
+    replace(keeper_);
+    EXPECT_EQ(read_on(), (Lines{"expired 0..1", "caught up"}));
+    EXPECT_EQ(read_all(), (Lines{"caught up"}));
+}
+
+TEST_F(SoleKeeper, AGapThatItInventsHidesNoEventFromItsSuccessor) {
+    publish(publisher_, {"one"});
+    keeper_.lie = [](wire::LogFrame& frame) {
+        if (auto* listed = std::get_if<wire::LogListed>(&frame)) listed->lost = {{{}, {listed->end.epoch + 1, 99}}};
+    };
+    world_.run_for(2s);
+    replace(keeper_);
+    publish(publisher_, {"two"});
+    retire(publisher_);
+    EXPECT_EQ(read_all(), (Lines{"one", "two", "caught up"}));
+}
+
+TEST_F(SoleKeeper, AnEventLargerThanItsRetentionEvictsNothing) {
+    keeper_.config.retention_bytes = 100'000;
+    restart(keeper_);
+    publish(publisher_, {"one", std::string(100'000, 'x'), "three"}, "acme/a", 1);
+    retire(publisher_);
+    EXPECT_EQ(acks_.size(), 1U);
+    EXPECT_NE(troubles_of(keeper_).find("raise --retention-size"), std::string::npos);
+    EXPECT_EQ(read_on(), (Lines{"one", "missing 1..2", "three", "caught up"}));
+    keeper_.config.retention_bytes = 200'000;
+    restart(keeper_);
+    world_.start(publisher_);
+    retire(publisher_);
+    EXPECT_EQ(read_on(), (Lines{std::string(16, 'x'), "caught up"}));
 }
 
 TEST_F(SoleKeeper, ItServesWhatItNoLongerKeepsOfALogThatGoesOn) {

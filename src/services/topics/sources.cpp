@@ -6,6 +6,10 @@
 
 namespace grapevine::services::topics {
 
+wire::Position Holding::end_with_gaps() const {
+    return std::max({end, branch_end, lost.empty() ? end : lost.back().to});
+}
+
 void Holding::lack(const wire::Span& span) {
     lacks.add({span.from, span.to});
     lacks.limit(2 * wire::kListedSpansMax);
@@ -263,7 +267,8 @@ void Sources::dial(Source& source) {
         source.audit_at = port_.now() + kAuditEvery;
     }
     const wire::OpenLogs open{open_.role, patterns_for(source.info), survey_};
-    source.link = links_.dial(source.info.id, open.patterns, owner_);
+    const wire::Patterns wanted = listener_.has_read_from(source.info.id) ? wire::Patterns() : open.patterns;
+    source.link = links_.dial(source.info.id, wanted, wire::LogFrameReader::Batches::allowed, owner_);
     by_link_[source.link] = source.info.id;
     source.state = Source::State::listing;
     source.is_due = source.is_needed = false;

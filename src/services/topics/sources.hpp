@@ -53,6 +53,7 @@ struct Holding {
     wire::Position confirmed{};       // To its publisher, by this keeper.
     std::uint64_t link = 0;           // On which it was listed last.
 
+    [[nodiscard]] wire::Position end_with_gaps() const;
     void lack(const wire::Span& span);
     // The batch may be newer than the listing.
     void note_sent(const wire::Run& batch);
@@ -69,9 +70,10 @@ struct Source {
     bool keeps_all = false;
     bool has_partial = false;  // Of its logs, at some time.
     std::map<wire::LogId, Holding> logs{};
-    std::vector<base::EndpointId> away{};  // Keepers, by its word.
-    std::set<std::uint64_t> reads{};       // On its link.
-    std::string error{};                   // Why it is not listed.
+    std::map<wire::LogId, Holding> own_logs{};  // For a keeper: the copies of its own, which it does not read.
+    std::vector<base::EndpointId> away{};       // Keepers, by its word.
+    std::set<std::uint64_t> reads{};            // On its link.
+    std::string error{};                        // Why it is not listed.
 
     bool is_due = false;     // Its link should be opened.
     bool is_needed = false;  // Also if it would only be audited.
@@ -96,6 +98,7 @@ public:
         virtual void on_unlinked(Source& source) = 0;
         // Something has changed that bears on the choice of a source.
         virtual void on_changed(const Source& source) = 0;
+        [[nodiscard]] virtual bool has_read_from(const base::EndpointId& publisher) const = 0;
 
     protected:
         ~Listener() = default;

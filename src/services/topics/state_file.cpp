@@ -12,6 +12,26 @@ namespace {
 constexpr std::uint64_t kFirstTimeSpread = std::uint64_t{1} << 46U;  // Two thousand years.
 constexpr base::Duration kSaveRetry = std::chrono::minutes(1);
 
+// The clock was saved not long before the node stopped. Later times are of another clock.
+std::uint64_t latest_time(const wire::EventState& saved) {
+    return saved.running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
+}
+
+// Returns the time of the last entry.
+std::uint64_t replay(base::ByteView journal, wire::EventState& saved) {
+    std::uint64_t time_ms = saved.running_ms;
+    for (wire::JournalEntry& entry : wire::read_journal(journal)) {
+        if (entry.time_ms < time_ms || entry.time_ms > latest_time(saved)) continue;
+        time_ms = entry.time_ms;
+        wire::LogInventory& log = saved.logs[entry.log];
+        for (const wire::Run& run : entry.change.events.runs())
+            log.events.add(run);
+        entry.change.events = std::move(log.events);
+        log = std::move(entry.change);
+    }
+    return time_ms;
+}
+
 }  // namespace
 
 StateFile::StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory)
@@ -19,7 +39,8 @@ StateFile::StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<
     state_.first_ms = state_.running_ms = kFirstTimeSpread + rng.below(kFirstTimeSpread);
 }
 
-StateFile::Inventory StateFile::load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms) {
+StateFile::Inventory StateFile::load(std::optional<base::ByteView> content, base::ByteView journal,
+                                     std::span<const std::uint64_t> stored_ms) {
     auto saved = wire::decode_event_state(content.value_or(base::ByteView()));
     if (content && !saved)
         port_.report(
@@ -33,10 +54,12 @@ StateFile::Inventory StateFile::load(std::optional<base::ByteView> content, std:
         state_.retired = saved->retired;
         state_.retired_ms = saved->retired_ms;
         state_.first_ms = saved->first_ms;
-        state_.running_ms = saved->running_ms;
-        const std::uint64_t latest = saved->running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
+        state_.publish_grants = saved->publish_grants;
+        state_.peer_gaps = std::move(saved->peer_gaps);
+        state_.running_ms = replay(journal, *saved);
+        journal_bytes_ = journal.size();
         for (const std::uint64_t time : stored_ms)
-            if (time <= latest) state_.running_ms = std::max(state_.running_ms, time);
+            if (time <= latest_time(*saved)) state_.running_ms = std::max(state_.running_ms, time);
     }
     loaded_at_ = port_.now();
     is_loaded_ = true;
@@ -56,10 +79,11 @@ std::uint64_t StateFile::own_time(std::uint64_t stored_ms) const {
 bool StateFile::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {
     const auto known = state_.keepers.find(id);
     const bool is_known = known != state_.keepers.end();
-    if (is_known ? known->second == keeper : keeper.keeps.empty() || state_.keepers.size() >= wire::kKnownKeepersMax)
+    if (is_known ? known->second == keeper
+                 : keeper.awaited().empty() || state_.keepers.size() >= wire::kKnownKeepersMax)
         return false;
     state_.keepers[id] = keeper;
-    if (keeper.keeps.empty()) state_.keepers.erase(id);
+    if (keeper.awaited().empty()) state_.keepers.erase(id);
     save();
     return true;
 }
@@ -79,12 +103,13 @@ void StateFile::set_keep(const wire::Patterns& keep, const std::map<std::string,
     for (const std::string& pattern : std::exchange(state_.keep, keep))
         if (has_unkept(pattern, now_ms())) retire(pattern);
     // Copies that no pattern explains were brought here by hand, or the file was lost.
-    for (const auto& [tenant, time] : oldest_ms) {
-        const bool is_named =
-            !wire::within_tenant(keep, tenant).empty() || !wire::within_tenant(state_.retired, tenant).empty();
-        if (!(has_file_ && is_named) && !wire::covers(keep, tenant + "/**")) retire(tenant + "/**");
-    }
+    for (const auto& [tenant, time] : oldest_ms)
+        if (!(has_file_ && has_kept(tenant)) && !wire::covers(keep, tenant + "/**")) retire(tenant + "/**");
     if (state_.retired.size() > wire::kPatternsMax) state_.retired = {"**"};
+}
+
+bool StateFile::has_kept(std::string_view tenant) const {
+    return !wire::within_tenant(state_.keep, tenant).empty() || !wire::within_tenant(state_.retired, tenant).empty();
 }
 
 void StateFile::keep_time() {
@@ -92,9 +117,33 @@ void StateFile::keep_time() {
     if (!save_at_) save_at_ = port_.now() + kClockSavedEvery;
 }
 
-void StateFile::on_inventory_changed(base::Duration pause) {
+void StateFile::journal(const wire::LogId& log, const wire::LogInventory& inventory, const wire::Span& stored) {
+    const wire::LogInventory change{wire::RunSet({stored.from, stored.to, stored.from.epoch}),
+                                    inventory.floor,
+                                    inventory.oldest_ms,
+                                    inventory.newest_ms,
+                                    inventory.denied,
+                                    inventory.copied};
+    base::Bytes record = wire::encode(wire::JournalEntry{now_ms(), log, change});
+    if (write_) journal_tail_.insert(journal_tail_.end(), record.begin(), record.end());
+    const bool is_full = journal_bytes_ >= std::max<std::uint64_t>(kJournalBytesMax, written_bytes_);
+    if (is_full && has_failed_) return;
+    write_journal(std::move(record));
+    if (is_full && !write_) save_soon();
+}
+
+void StateFile::write_journal(base::Bytes records) {
+    const std::uint64_t at = std::exchange(journal_bytes_, journal_bytes_ + records.size());
+    journal_write_ = submit_({.kind = DiskOp::Kind::write,
+                              .path = std::string(kJournalFile),
+                              .at = at,
+                              .data = std::move(records),
+                              .is_synced = false});
+}
+
+void StateFile::save_paced() {
     const base::Duration by_size = std::chrono::milliseconds(1000 * written_bytes_ / kSavedBytesPerSecond);
-    save_at_ = base::earliest(save_at_, std::max(port_.now(), saved_at_ + std::max(pause, by_size)));
+    save_at_ = base::earliest(save_at_, std::max(port_.now(), saved_at_ + by_size));
 }
 
 void StateFile::save() {
@@ -113,8 +162,10 @@ void StateFile::save() {
 }
 
 bool StateFile::on_disk(const DiskResult& result) {
-    if (write_ != result.number) return false;
+    if (result.number == journal_write_ && result.error) save_at_ = base::earliest(save_at_, port_.now() + kSaveRetry);
+    if (write_ != result.number) return result.number == journal_write_;
     write_.reset();
+    base::Bytes tail = std::exchange(journal_tail_, {});
     if (std::exchange(has_failed_, result.error.has_value()) != result.error.has_value())
         port_.report(LogTrouble{std::string(kStateFile), result.error ? result.error->message : ""});
     if (result.error) {
@@ -124,6 +175,7 @@ bool StateFile::on_disk(const DiskResult& result) {
     has_file_ = true;
     submit_({.kind = DiskOp::Kind::rename, .path = std::string(kNewStateFile), .to = std::string(kStateFile)});
     submit_({.kind = DiskOp::Kind::write, .path = std::string(kNewStateFile), .data = base::Bytes(written_bytes_)});
+    if (std::exchange(journal_bytes_, 0) > 0) write_journal(std::move(tail));
     if (is_outdated_) save();
     return true;
 }

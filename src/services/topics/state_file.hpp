@@ -7,11 +7,12 @@
 //  1. The *running clock* advances only while the node runs, so no wall clock can make an event seem older than it is.
 //     It is saved each kClockSavedEvery while the node holds events, and when it stops. A crash sets it back a little.
 //  2. It begins at a random time. So the times in files of another node are recognised, and count as the present.
-//  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or keeps nothing any more.
+//  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or has handed over all.
 //     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
 //  4. The names of the files are the only index, so one that is deleted might leave no trace.
 //     Each save therefore has an *inventory* of the logs, with about 90 bytes for each. The file is beside their
-//     folder, so it also tells if all of that is deleted, or its disk is not mounted.
+//     folder, so it also tells if all of that is deleted, or its disk is not mounted. Each write to a log adds a record
+//     to the *journal*, which is not synced. A save empties it.
 //  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
 //  6. Patterns that the node keeps no more are *retired*. It serves their copies for as long as it has any.
 
@@ -30,8 +31,10 @@ namespace grapevine::services::topics {
 
 inline constexpr std::string_view kStateFile = "events.state";
 inline constexpr std::string_view kNewStateFile = "events.state.new";
+inline constexpr std::string_view kJournalFile = "events.state.journal";
+inline constexpr std::uint64_t kJournalBytesMax = 256U << 10U;  // Or the size of the state, if that is more.
 inline constexpr base::Duration kClockSavedEvery = std::chrono::hours(1);
-// What saves may write in the mean, beyond those for the clock. Our own choice: at most 22 MB a day, and the spare.
+// What saves may write in the mean, beyond those for the clock and the journal. Our own choice: 22 MB a day.
 inline constexpr std::uint64_t kSavedBytesPerSecond = 256;
 
 class StateFile {
@@ -40,9 +43,10 @@ public:
     // `port` outlives this.
     StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory);
 
-    // With the content of the file, if there is one, and the times of all segments. Nothing is saved before. Returns
-    // what was on disk at the last save.
-    [[nodiscard]] Inventory load(std::optional<base::ByteView> content, std::span<const std::uint64_t> stored_ms);
+    // With the contents of the two files, and the times of all segments. Nothing is saved before. Returns what the logs
+    // had when the node last ran.
+    [[nodiscard]] Inventory load(std::optional<base::ByteView> content, base::ByteView journal,
+                                 std::span<const std::uint64_t> stored_ms);
 
     [[nodiscard]] std::uint64_t now_ms() const;
     // The time itself, if it is of this clock. Otherwise the present.
@@ -55,13 +59,20 @@ public:
 
     // Rule 6. `oldest_ms` tells for each tenant when its oldest copy was stored.
     void set_keep(const wire::Patterns& keep, const std::map<std::string, std::uint64_t>& oldest_ms);
+    [[nodiscard]] bool has_kept(std::string_view tenant) const;
     [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }
     [[nodiscard]] std::uint64_t retired_ms() const { return state_.retired_ms; }
 
+    // Who changes these must ask for a save.
+    [[nodiscard]] wire::Patterns& publish_grants() { return state_.publish_grants; }
+    [[nodiscard]] std::map<base::EndpointId, wire::KeeperGaps>& peer_gaps() { return state_.peer_gaps; }
+
+    // The inventory has changed, and has gained these events of one epoch, if any.
+    void journal(const wire::LogId& log, const wire::LogInventory& inventory, const wire::Span& stored);
     // The node holds events, so the clock is to be saved in time.
     void keep_time();
-    // Saves when `pause` has passed since the last save, and kSavedBytesPerSecond allows it.
-    void on_inventory_changed(base::Duration pause);
+    // As soon as kSavedBytesPerSecond allows it.
+    void save_paced();
     void save();
     void save_soon() { save_at_ = port_.now(); }
     // False: the operation was not one of these.
@@ -69,6 +80,8 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return save_at_; }
 
 private:
+    void write_journal(base::Bytes records);
+
     Port& port_;
     SubmitOp submit_;
     std::function<Inventory()> inventory_;
@@ -77,7 +90,10 @@ private:
     bool is_loaded_ = false, has_file_ = false, has_failed_ = false;
     std::optional<std::uint64_t> write_;  // Under way.
     std::size_t written_bytes_ = 0;
-    bool is_outdated_ = false;  // By a change since that write began.
+    std::uint64_t journal_bytes_ = 0;
+    std::uint64_t journal_write_ = 0;  // The last one.
+    base::Bytes journal_tail_;         // The records since the save under way began.
+    bool is_outdated_ = false;         // By a change since that write began.
     std::optional<base::TimePoint> save_at_;
 };
 

@@ -13,6 +13,10 @@ constexpr std::uint64_t kWriteBytesMax = 4U << 20U;  // So that another tenant's
 constexpr std::uint64_t kRetentionParts = 16;        // So much of a log expires at a time.
 constexpr std::uint64_t kTicketCopies = 2;           // One flipped bit must not void a whole segment.
 
+std::uint64_t bytes_of_tickets(base::ByteView ticket) {
+    return kTicketCopies * (wire::kRecordHeadBytes + ticket.size());
+}
+
 }  // namespace
 
 Store::Store(const Parts& parts, const base::EndpointId& self, SubmitOp submit)
@@ -61,6 +65,21 @@ base::Status Store::has_room(const Log& log, std::uint64_t bytes) const {
     if (quota == config_.quotas.end() || tenants_.at(log.id.tenant).bytes + bytes <= quota->second) return {};
     return base::fail(base::ErrorCode::exhausted, "tenant '" + log.id.tenant + "': its quota of " +
                                                       std::to_string(quota->second) + " bytes is used up");
+}
+
+bool Store::can_retain(const wire::Batch& batch, base::ByteView ticket) {
+    const std::uint64_t bytes = bytes_of_tickets(ticket) + wire::kRecordHeadBytes + batch.bytes.size();
+    if (bytes <= config_.retention_bytes || config_.quotas.contains(batch.log.tenant)) return true;
+    listener_.on_incident({"too large " + batch.log.tenant,
+                           "log " + text_of(batch.log) + ": " + std::to_string(batch.count) +
+                               " events are not kept, because their " + std::to_string(bytes) +
+                               " bytes are more than this node retains of a tenant; raise --retention-size"});
+    return false;
+}
+
+void Store::journal(Log& log, const wire::Span& stored) {
+    log.inventory.floor = log.floor;
+    if (config_.has_disk) state_.journal(log.id, log.inventory, stored);
 }
 
 void Store::submit(Purpose purpose, DiskOp op, const Log& log, const wire::SegmentName& name) {
@@ -122,7 +141,7 @@ void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const E
                   std::uint64_t stored_ms) {
     Segment& segment = segment_for(log, batch, extras.ticket);
     const bool has_tickets = segment.bytes == 0 && log.id.publisher != self_;
-    const std::uint64_t tickets = has_tickets ? kTicketCopies * (wire::kRecordHeadBytes + segment.ticket.size()) : 0;
+    const std::uint64_t tickets = has_tickets ? bytes_of_tickets(segment.ticket) : 0;
     const std::uint64_t size = tickets + wire::kRecordHeadBytes + bytes.size();
     segment.end_offset = batch.end().offset;
     segment.stored_ms = std::max(segment.stored_ms, stored_ms);
@@ -146,9 +165,6 @@ void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const E
 // A batch that fills a hole is as old as the ones behind it.
 void Store::append(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras) {
     count_topics(log, batch);
-    if (bytes.size() > config_.retention_bytes && !config_.quotas.contains(log.id.tenant))
-        warn(log.id,
-             "a batch of " + std::to_string(bytes.size()) + " bytes is more than this node retains of a tenant");
     const Extent* next = log.extent_after(batch.first);
     const bool fills_hole =
         next != nullptr && next->from.offset >= batch.end().offset && next->previous_epoch == batch.first.epoch;
@@ -199,9 +215,7 @@ void Store::on_written(Log& log, const DiskResult& result) {
     ++counters_.syncs;
     const UnwrittenBatch& last = log.tail.at(batches - 1);
     log.note_stored({log.tail.front().run.from, last.run.to}, last.stored_ms);
-    // A new file is noted at once. Only a keeper notes growth too, which would wear out the flash memory of a sensor.
-    if (config_.has_disk && segment.written == 0) state_.on_inventory_changed({});
-    if (!config_.keep.empty()) state_.on_inventory_changed(kCheckPauseMin);
+    journal(log, {log.tail.front().run.from, last.run.to});
     const std::uint64_t size = last.file_end - std::exchange(segment.written, last.file_end);
     segment.written_offset = last.run.to.offset;
     log.unwritten_bytes -= size;
@@ -268,7 +282,7 @@ bool Store::on_disk(DiskResult& result) {
     const Pending& op = pending.mapped();
     if (result.error) ++counters_.disk_errors;
     if (op.purpose == Purpose::list) on_listed(result);
-    if (op.purpose == Purpose::state) saved_state_ = std::move(result.data);
+    if (op.purpose == Purpose::state) state_files_[op.path] = std::move(result.data);
     if (op.purpose == Purpose::check) is_checking_ = false;
     if (Log* log = find(op.segment.first)) {
         if (op.purpose == Purpose::write) {

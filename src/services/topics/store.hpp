@@ -98,6 +98,8 @@ public:
 
     // Errors: the log cannot be written, or so many more bytes are over the tenant's quota.
     [[nodiscard]] base::Status has_room(const Log& log, std::uint64_t bytes) const;
+    // False, with an incident: a copy of the batch alone would exceed the retention size.
+    [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket);
     [[nodiscard]] std::uint64_t unwritten_bytes() const { return unwritten_bytes_; }
     struct Extras {
         base::ByteView ticket{};  // Of a copy.
@@ -119,6 +121,8 @@ public:
     // Lets go of the tombstone, so that what has expired may be fetched again.
     void lower_floor(Log& log);
 
+    // Records a change of its inventory.
+    void journal(Log& log, const wire::Span& stored = {});
     // The batch that ends there is stored without this topic.
     void note_denied(Log& log, std::string_view topic, wire::Position end);
     // Stops counting what was denied as done, so that it is fetched again. All of the log must be written.
@@ -137,7 +141,8 @@ public:
 private:
     struct Tenant {
         std::uint64_t bytes = 0;
-        std::uint64_t taken = 0;  // Bytes, since the start.
+        std::uint64_t taken = 0;    // Bytes, since the start.
+        std::uint64_t dropped = 0;  // Events that a keeper waited for, since the start.
         std::size_t logs = 0;
         std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.
     };
@@ -206,8 +211,8 @@ private:
     SubmitOp submit_;
     base::Status loaded_;
     bool is_listed_ = false, is_stopped_ = false;
-    std::optional<std::uint64_t> state_bytes_;  // Until that file is read.
-    std::optional<base::Bytes> saved_state_;    // Until the store is loaded.
+    std::vector<DiskOp> state_reads_;                 // Of the state and its journal, until they are submitted.
+    std::map<std::string, base::Bytes> state_files_;  // Until the store is loaded.
     std::map<wire::LogId, Log> logs_;
     std::map<std::string, Tenant> tenants_;
     std::map<std::uint64_t, Pending> pending_;

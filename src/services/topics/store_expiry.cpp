@@ -123,9 +123,10 @@ void Store::make_room(const std::string& name) {
         if (awaited < oldest.to && !log.extents.empty()) {
             const std::uint64_t events = oldest.to.offset - awaited.offset;
             counters_.dropped_uncopied += events;
+            tenant.dropped += events;
             listener_.on_incident(
                 {"dropped " + name,
-                 "log " + text_of(log.id) + ": " + std::to_string(events) +
+                 "log " + text_of(log.id) + ": since the start, " + std::to_string(tenant.dropped) +
                      " events were dropped for room before a keeper had them; raise --retention-size"});
         }
         expire_to(log, oldest.to);

@@ -28,7 +28,8 @@ void Store::on_listed(const DiskResult& result) {
     if (result.error) return retry_load(*result.error);
     is_listed_ = true;
     for (const auto& [path, bytes] : result.files) {
-        if (path == kStateFile) state_bytes_ = std::min(bytes, kStateBytesMax);
+        if (path == kStateFile || path == kJournalFile)
+            state_reads_.push_back({.kind = DiskOp::Kind::read, .path = path, .size = std::min(bytes, kStateBytesMax)});
         if (path.find('/') != std::string::npos && !path.starts_with(kSetAsideFolder)) add_file(path, bytes);
     }
 }
@@ -66,10 +67,9 @@ void Store::add_file(const std::string& path, std::uint64_t bytes) {
 }
 
 void Store::load_next() {
-    if (const auto bytes = std::exchange(state_bytes_, std::nullopt)) {
-        const DiskOp read{.kind = DiskOp::Kind::read, .path = std::string(kStateFile), .size = *bytes};
-        return (void)pending_.emplace(submit_(read), Pending{Purpose::state});
-    }
+    for (const DiskOp& read : std::exchange(state_reads_, {}))
+        pending_.emplace(submit_(read), Pending{Purpose::state, {}, read.path});
+    if (!pending_.empty()) return;
     for (auto& [id, segment] : std::exchange(duplicates_, {})) {
         Log& log = logs_.at(id);
         wire::SegmentName name = segment;
@@ -103,6 +103,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     log.inventory.newest_ms = std::max(log.inventory.newest_ms, had.newest_ms);
     if (log.inventory.events.empty()) log.inventory.oldest_ms = had.newest_ms;
     log.inventory.denied = had.denied;
+    log.inventory.copied = had.copied;
     log.end = std::max({log.end, log.floor, had.events.end()});
     log.highest_epoch = std::max(log.highest_epoch, log.end.epoch);
     if (log.inventory.events == present) return;
@@ -129,7 +130,10 @@ void Store::finish_loading() {
     for (const auto& [id, log] : logs_)
         for (const auto& [serial, segment] : log.segments)
             times.push_back(segment.stored_ms);
-    const StateFile::Inventory before = state_.load(std::exchange(saved_state_, std::nullopt), times);
+    auto files = std::exchange(state_files_, {});
+    const auto saved = files.extract(std::string(kStateFile));
+    const StateFile::Inventory before = state_.load(
+        saved ? std::optional<base::ByteView>(saved.mapped()) : std::nullopt, files[std::string(kJournalFile)], times);
     if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
     loaded_ = {};
     for (auto& [id, log] : logs_) {

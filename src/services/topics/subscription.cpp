@@ -108,14 +108,23 @@ void Subscription::run() {
         if (const auto track = tracks_.find(id.value()); track != tracks_.end()) choose(id.value(), track->second);
     }
     if (!sink_.is_full() && !sources_.has_work() && std::exchange(may_have_caught_up_, false)) check_caught_up();
+    for (const base::EndpointId& id : std::exchange(relisted_, {}))
+        if (const Source* keeper = sources_.find(id); keeper != nullptr && keeper->is_listed) sink_.on_listing(*keeper);
     answer_leaving();
     was_full_ = sink_.is_full();
+}
+
+bool Subscription::has_all_of(const Source& source) {
+    if (role_ != wire::ReaderRole::keeper) return !has_unread(source);
+    const auto is_stored = [&](const auto& entry) { return sink_.has_stored(entry.first, entry.second.spans); };
+    return source.keeps() && std::ranges::all_of(source.logs, is_stored) &&
+           std::ranges::all_of(source.own_logs, is_stored);
 }
 
 void Subscription::answer_leaving() {
     std::erase_if(leaving_, [&](LinkId link) {
         const Source* source = sources_.find(link);
-        if (source != nullptr && has_unread(*source)) return false;
+        if (source != nullptr && !has_all_of(*source)) return false;
         if (source != nullptr) links_.send(link, wire::HandedOver{});
         return true;
     });
@@ -157,7 +166,11 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
                    [&](wire::ListEnd& end) { on_list_end(source, end); },
                    [&](wire::Leaving&) { leaving_.insert(source.link); },
                    [&](wire::Parked& parked) { sources_.on_parked(source, parked); },
-                   [&](wire::LogsRefused& refused) { complain(source, base::printable(refused.text, 400)); },
+                   [&](wire::LogsRefused& refused) {
+                       if (source.info.only_keeps && role_ != wire::ReaderRole::keeper)
+                           return sources_.on_closed(source, {"", true});
+                       complain(source, base::printable(refused.text, 400));
+                   },
                    [&](wire::LogDescribed& described) {
                        const auto log = source.logs.find(described.log);
                        if (role_ != wire::ReaderRole::inspector || log == source.logs.end()) return;
@@ -177,6 +190,13 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
                frame);
 }
 
+bool Subscription::has_read_from(const base::EndpointId& publisher) const {
+    for (auto log = cursor_.logs.lower_bound({publisher, {}});
+         log != cursor_.logs.end() && log->first.publisher == publisher; ++log)
+        if (!log->second.done.empty()) return role_ == wire::ReaderRole::subscriber;
+    return false;
+}
+
 Cover Subscription::cover_of(const Source& source, const wire::LogId& log) {
     const bool is_own = log.publisher == source.info.id;
     bool has_any = false, has_all = true;
@@ -186,6 +206,7 @@ Cover Subscription::cover_of(const Source& source, const wire::LogId& log) {
         has_any = has_any || cover != Cover::none;
         has_all = has_all && cover == Cover::all;
     }
+    if (is_own && cursor_.logs.contains(log) && has_read_from(log.publisher)) has_any = true;
     if (!has_any || (!is_own && !source.keeps())) return Cover::none;
     return is_own || has_all ? Cover::all : Cover::part;
 }
@@ -209,11 +230,20 @@ bool Subscription::make_track_room(const Source& source, const wire::LogId& log)
     return worst.second != id;
 }
 
+void Subscription::note_listing(const Source& source) {
+    if (role_ == wire::ReaderRole::keeper && source.keeps() && !source.info.is_remote) relisted_.insert(source.info.id);
+}
+
 void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     const bool is_own = listed.log.publisher == source.info.id;
     const Cover cover = cover_of(source, listed.log);
-    if (cover == Cover::none || (role_ == wire::ReaderRole::keeper && listed.log.publisher == self_)) return;
-    if (listed.end == wire::Position() && listed.state == wire::CopyState::idle && !is_own) {
+    if (cover == Cover::none) return;
+    if (role_ == wire::ReaderRole::keeper && listed.log.publisher == self_) {
+        if (source.own_logs.size() < 2 * kTenantsMax) source.own_logs[listed.log].spans = std::move(listed.spans);
+        return;
+    }
+    const bool has_gaps = !listed.lost.empty() || listed.branch_end != wire::Position();
+    if (listed.end == wire::Position() && !has_gaps && listed.state == wire::CopyState::idle && !is_own) {
         if (source.logs.erase(listed.log) > 0) dirty_.insert(listed.log);
         return;
     }
@@ -227,6 +257,8 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
         holding.lacks = {};
         holding.sent = holding.confirmed = {};
     }
+    if (listed.spans.empty() || listed.lost != holding.lost || listed.branch_end != holding.branch_end)
+        note_listing(source);
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
     holding.branch_end = listed.branch_end;
@@ -245,7 +277,10 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
 
 void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
     const bool has_appeared = !source.is_listed;
-    if (source.state == Source::State::listing) source.round_trip = port_.now() - links_.opened_at(source.link);
+    if (source.state == Source::State::listing) {
+        source.round_trip = port_.now() - links_.opened_at(source.link);
+        note_listing(source);
+    }
     sources_.on_list_end(source, end);
     if (has_appeared && has_unread(source)) owes_caught_up_ = true;
 }
@@ -272,6 +307,7 @@ wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& 
 }
 
 void Subscription::tell_kept(const wire::LogId& log) {
+    if (!leaving_.empty()) may_have_caught_up_ = true;
     Source* publisher = sources_.find(log.publisher);
     auto synced = publisher != nullptr && publisher->logs.contains(log) ? sink_.synced(log) : std::nullopt;
     if (!synced) return;

@@ -9,6 +9,7 @@
 //     may keep them. A batch from anybody but its publisher is verified, and so is each that a keeper stores. It needs
 //     a ticket that grants its topics. A source that breaks a rule is shunned for kShunFor. One that has forged a
 //     batch will do so again, and each try wastes all else that it has sent, so it is shunned for kShunMax.
+//     A publisher that has lost its grant is still asked for a log that the cursor has read, to report what is denied.
 //  2. A log is read from the source that has the first event that is not done, or will get it. A subscriber prefers a
 //     keeper, so that a publisher sends each event once. A keeper prefers the publisher. One that keeps only
 //     some of the topics is read where nobody else has the events, up to the first batch of which it lacks something.
@@ -96,6 +97,14 @@ public:
     [[nodiscard]] virtual std::optional<wire::LogKept> synced(const wire::LogId& /*log*/) { return std::nullopt; }
     // Of a keeper: it will be given the batch without this topic.
     virtual void on_denied(const wire::Batch& /*batch*/, std::string_view /*topic*/) {}
+    // Of a keeper. After false the batch is passed like one that its source lacks.
+    [[nodiscard]] virtual bool can_retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) { return true; }
+    // Of a keeper: the gaps that another keeper of its mesh lists may have changed.
+    virtual void on_listing(const Source& /*keeper*/) {}
+    // Of a keeper: whether these events are on its disk.
+    [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
+        return true;
+    }
 
 protected:
     ~Sink() = default;
@@ -173,9 +182,12 @@ private:
     void on_closed(LinkId link, const LinkEnd& end) override;
     void on_unlinked(Source& source) override;
     void on_changed(const Source& source) override;
+    [[nodiscard]] bool has_read_from(const base::EndpointId& publisher) const override;
 
     void read_link(LinkId link);
     void answer_leaving();
+    [[nodiscard]] bool has_all_of(const Source& source);
+    void note_listing(const Source& source);
     void on_frame(Source& source, wire::LogFrame& frame);
     void on_listed(Source& source, wire::LogListed& listed);
     void on_list_end(Source& source, const wire::ListEnd& end);
@@ -194,6 +206,7 @@ private:
     [[nodiscard]] bool is_whole_and_next(const Source& source, const wire::Batch& batch);
     void on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes);
     void take_batch(Source& source, const wire::Batch& batch, base::Bytes& bytes);
+    [[nodiscard]] bool is_offered_by_keeper(const wire::Batch& batch);
     void take_without_denied(Source& source, const wire::Batch& batch);
     void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
     // False: it must wait for a survey, or for events before it.
@@ -253,7 +266,8 @@ private:
     std::map<std::uint64_t, wire::LogId> reads_;
     std::uint64_t last_read_ = 0;
     std::set<LinkId> ready_;
-    std::set<LinkId> leaving_;  // Their sources wait to hear that all was read.
+    std::set<LinkId> leaving_;             // Their sources wait to hear that all was read.
+    std::set<base::EndpointId> relisted_;  // For Sink::on_listing().
     std::set<wire::LogId> dirty_;
     std::set<wire::LogId> behind_;  // Of the tracks that are not dirty: those that have not caught up.
     bool was_full_ = false;

@@ -79,11 +79,12 @@ void Subscription::take_batch(Source& source, const wire::Batch& batch, base::By
     const wire::LogId& log = batch.log;
     wire::LogCursor& cursor = cursor_.logs.at(log);
     const auto ticket = ticket_for(source, batch);
-    if (!ticket && role_ == wire::ReaderRole::keeper && source.info.id == log.publisher)
+    const bool fits = sink_.can_retain(batch, ticket ? *ticket : port_.ticket_of(log.publisher));
+    if (fits && !ticket && role_ == wire::ReaderRole::keeper && source.info.id == log.publisher)
         return take_without_denied(source, batch);
     std::optional<GapReason> unusable;
     if (!ticket) unusable = GapReason::denied;
-    if (wire::omits(batch, patterns_)) unusable = GapReason::missing;
+    if (!fits || wire::omits(batch, patterns_)) unusable = GapReason::missing;
     const wire::Run* before = cursor.done.before(batch.previous_end());
     const bool reopens = batch.is_restore_marker() && before != nullptr && before->is_coarse() &&
                          before->to.epoch != batch.previous_epoch;
@@ -97,12 +98,26 @@ void Subscription::take_batch(Source& source, const wire::Batch& batch, base::By
     if (reopens) stop(tracks_.at(log));
 }
 
+bool Subscription::is_offered_by_keeper(const wire::Batch& batch) {
+    return std::ranges::any_of(sources_.of(batch.log.publisher), [&](const Source* source) {
+        const auto holding = source->logs.find(batch.log);
+        if (source->info.id == batch.log.publisher || !source->is_listed || holding == source->logs.end()) return false;
+        if (holding->second.is_partial || holding->second.avoided_until > port_.now()) return false;
+        const auto next = next_of(batch.log, holding->second);
+        return next && next->from <= batch.first;
+    });
+}
+
 // A keeper stores the heads of batches that their publisher may not publish any more, or it could confirm no later one.
 void Subscription::take_without_denied(Source& source, const wire::Batch& batch) {
     const base::EndpointId& publisher = batch.log.publisher;
     const base::ByteView ticket = port_.ticket_of(publisher);
     if (!port_.proves(publisher, ticket, publisher, {}))
         return complain(source, "its admission ticket is not valid here");
+    if (is_offered_by_keeper(batch)) {  // It may have the ticket that granted them.
+        source.logs[batch.log].avoided_until = port_.now() + kShunFor;
+        return stop(tracks_.at(batch.log));
+    }
     if (!pass_to(batch, std::nullopt)) return stop(tracks_.at(batch.log));
     wire::LogCursor& cursor = cursor_.logs.at(batch.log);
     wire::Patterns granted;

@@ -236,7 +236,7 @@ void Subscription::report_lost_end(const wire::LogId& log, Track& track, const s
     for (const Source* source : sources) {
         const auto holding = source->is_listed ? source->logs.find(log) : source->logs.end();
         if (holding != source->logs.end() && (!holding->second.is_partial || holding->second.spans.empty()))
-            end = std::max(end, holding->second.end);
+            end = std::max(end, holding->second.end_with_gaps());
     }
     if (end <= cursor.done.end() || end <= cursor.gap_end) return;
     track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
@@ -345,7 +345,7 @@ void Subscription::add_away_keepers(std::vector<Awaited>& all) const {
             all.push_back({keeper, std::move(why)});
     };
     for (const auto& [id, keeper] : state_.keepers())
-        if (!keeper.is_remote && keeper.keeps.may_match(patterns_)) add(id, "this keeper is away");
+        if (!keeper.is_remote && keeper.awaited().may_match(patterns_)) add(id, "this keeper is away");
     for (const auto& [id, source] : sources_.all())
         for (const base::EndpointId& keeper : source.away)
             add(keeper, "this keeper is away, says " + id.short_hex());

@@ -34,7 +34,7 @@ struct DiskOp {
     enum class Kind : std::uint8_t {
         list,    // All files. A folder that cannot be read is listed as one, with a last '/'.
         read,    // `size` bytes from `at`, or fewer at the end of the file.
-        write,   // `data` at `at`, synced. At 0 it makes the file anew, and its folders. Errors: not_found, also if
+        write,   // `data` at `at`. At 0 it makes the file anew, and its folders. Errors: not_found, also if
                  // the file is shorter than `at`.
         rename,  // Syncs the file if it can, and renames it to `to`; makes the folders.
         remove,  // The file, and folders that are empty then.
@@ -43,6 +43,7 @@ struct DiskOp {
     std::string path{}, to{};
     std::uint64_t at = 0, size = 0;
     base::Bytes data{};
+    bool is_synced = true;  // Of a write.
     std::uint64_t number = 0;
 };
 struct DiskResult {

@@ -38,7 +38,7 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
     });
     credentials_.on_change([this] {
         finder_.refresh();
-        check_keep_grants();
+        check_own_grants();
     });
     credentials_.on_removal([this](const base::EndpointId& node) {
         if (!credentials_.is_member(node)) engine_.forget_keeper(node);
@@ -50,11 +50,12 @@ void Topics::on_start() {
     if (!engine_.config().keep.empty()) joined_at_ = now() + topics::kAnswerPatience;
     is_stale_ = true;
     finder_.refresh();
+    check_own_grants();
     engine_.start();
-    check_keep_grants();
 }
 
-void Topics::check_keep_grants() {
+void Topics::check_own_grants() {
+    if (auto patterns = grants_.own_publish_grants()) engine_.set_publish_grants(std::move(*patterns));
     std::string text;
     for (const std::string& pattern : engine_.config().keep)
         if (const auto may = grants_.may_anywhere(wire::TopicRight::keep, pattern); !may)
@@ -148,6 +149,7 @@ bool Topics::proves(const base::EndpointId& holder, base::ByteView ticket, const
 wire::Holdings Topics::granted_holdings(const base::EndpointId& id, const wire::Digest& digest) {
     wire::Holdings holdings = digest.holdings;
     holdings.elsewhere = 0;
+    holdings.sole.bits &= holdings.retired.bits;
     if ((holdings.keeps.empty() && holdings.retired.empty()) || !is_in_closed_mesh(id)) return holdings;
     wire::TenantSet granted;
     if (const auto ticket = wire::read_ticket(digest.ticket))
@@ -155,6 +157,7 @@ wire::Holdings Topics::granted_holdings(const base::EndpointId& id, const wire::
             if (grant.right == wire::TopicRight::keep) granted.add(wire::tenant_of(grant.pattern));
     holdings.keeps.bits &= granted.bits;
     holdings.retired.bits &= granted.bits;
+    holdings.sole.bits &= granted.bits;
     return holdings;
 }
 
@@ -201,19 +204,22 @@ std::vector<std::string> Topics::unreached(const wire::Patterns& patterns) const
 }
 
 // Readers in other meshes do not remember the keepers of this one. A gateway names the tenants of those that are away
-// as its own, so that such readers ask it, and are told.
+// as its own, so that such readers ask it, and are told. In a fabric it does so in advance, because its digest would
+// change only after the keeper has vanished from the list of holders.
 wire::Holdings Topics::own_holdings() const {
     wire::Holdings holdings = engine_.holdings();
     if (context_.config.type != node::kGatewayType) return holdings;
+    const auto& meshes = lookups_.backbone().table().meshes();
+    const bool is_in_fabric = meshes.size() > meshes.count(context_.config.mesh);
     for (const auto& [id, keeper] : engine_.state().keepers())
-        if (!keeper.is_remote && !is_member(id)) holdings.publishes.add(keeper.keeps);
+        if (!keeper.is_remote && (is_in_fabric || !is_member(id))) holdings.publishes.add(keeper.awaited());
     return holdings;
 }
 
 bool Topics::wants_to_write() const {
-    const wire::Holdings held = own_holdings();
-    const bool has_news =
-        is_stale_ || finder_.has_work() || held.publishes != offered_.publishes || held.retired != offered_.retired;
+    wire::Holdings held = own_holdings();
+    held.elsewhere = offered_.elsewhere;
+    const bool has_news = is_stale_ || finder_.has_work() || held != offered_;
     return (has_news && !context_.kernel.has_left()) || !failed_.empty() || engine_.has_work();
 }
 

@@ -104,7 +104,7 @@ private:
                               std::string_view topic) override;
     [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
-    void check_keep_grants();
+    void check_own_grants();
     void on_member(const base::EndpointId& id);
     [[nodiscard]] bool is_joining() const;
     [[nodiscard]] wire::Holdings own_holdings() const;

@@ -1,0 +1,53 @@
+#pragma once
+
+// What the other keepers of this mesh have lost, or let expire, before this keeper could copy it. It lists these gaps
+// in their place while they are absent, so that replacing a keeper hides no loss from readers.
+//
+// Nothing signed proves such a gap. So it is stored apart from the logs, and never changes what this node fetches,
+// confirms or expires.
+//
+// Rules
+//  1. Each listing of a keeper replaces its last one.
+//  2. Lost events count as expired when their keeper has been absent for the retention age, or after a purge.
+//  3. A new batch of a log ends all claims of absent keepers beyond it.
+//  4. Beyond wire::kGapKeepersMax, the keeper that was seen longest ago is forgotten. Beyond wire::kGapLogsMax of one
+//     keeper, lost events take precedence over expired ones.
+
+#include <functional>
+#include <set>
+
+#include "services/topics/sources.hpp"
+#include "services/topics/store.hpp"
+
+namespace grapevine::services::topics {
+
+class PeerGaps {
+public:
+    // All outlive this.
+    PeerGaps(const Config& config, Store& store, StateFile& state) : config_(config), store_(store), state_(state) {}
+
+    void on_listing(const Source& keeper);
+    // Empty: it has left.
+    void on_holdings(const base::EndpointId& keeper, const wire::Holdings& holdings);
+    // By this keeper, for its size. That counts as the loss of an absent keeper whose id is zero.
+    void on_left_out(const wire::Batch& batch);
+    void on_appended(const Log& log);
+    // False: no log matches.
+    bool purge(const std::function<bool(const wire::LogId&)>& matches);
+
+    [[nodiscard]] std::set<wire::LogId> logs() const;
+    void add_to(wire::LogListed& listed, wire::Position floor) const;
+    // The end of the gaps of keepers that were last seen before this time of the running clock.
+    [[nodiscard]] wire::Position end_before(const wire::LogId& log, std::uint64_t time_ms) const;
+
+private:
+    wire::KeeperGaps& entry_of(const base::EndpointId& keeper);
+    [[nodiscard]] wire::LogGaps gaps_in(const wire::LogId& id, const Holding& holding) const;
+
+    const Config& config_;
+    Store& store_;
+    StateFile& state_;
+    std::set<base::EndpointId> present_;  // Holders that list their copies themselves.
+};
+
+}  // namespace grapevine::services::topics
