@@ -179,8 +179,7 @@ def closed_mesh(fabric):
     bad = fabric.add("closed-bad", "m3", "broker", "today", [first], authority.flags("closed-bad"))
     fabric.require_known("m3")
     requests = check_messages(fabric.of("m3"), fabric.of("m3"))
-    authority.run("mesh", "revoke", "--authority", authority.file, "--list", fabric.hub.path("list"), "--to", second.id,
-                  fabric.hub.path("closed-bad.ticket"))
+    authority.run("remove", bad.id, "--authority", authority.file, "--node", second.id)
     fabric.nodes.remove(bad)
     fabric.require_known("m3")
     return f"closed: {requests} requests, one revocation"

@@ -160,7 +160,7 @@ private:
             case 7: return wire::SyncTurn{{}, {id}, {signed_message()}};
             case 8: return wire::Resolve{any_name(), static_cast<std::uint8_t>(rng_.below(4))};
             case 9: return wire::Resolved{wire::ResolveCode::found, {{1, digest_of(peer_)}}, ""};
-            case 10: return wire::Revocations{peer_.ticket};
+            case 10: return wire::AdmissionFrame{peer_.ticket};
             case 11: return wire::ObservedAddress{peer_.address};
             case 12: return wire::PunchMe{id, here, static_cast<wire::OuterPorts>(rng_.below(3))};
             case 13: return wire::Introduce{id, here};

@@ -1,5 +1,6 @@
 // Renewal, removal and stolen issuers, on whole nodes.
 
+#include "admission/authority.hpp"
 #include "sim/closed_testing.hpp"
 #include "sim/closed_year.hpp"
 
@@ -121,7 +122,11 @@ TEST_F(Issuers, OneThatRenewsARemovedNodeBehindAPartitionProlongsTheRemoval) {
     const std::size_t other = second_issuer(), stolen = member(hub);
     w.run_for(kSoon);
     world.network().partition({{hub}, {other, stolen}});
-    ASSERT_TRUE(remove(hub, stolen));
+    // As one of two years is in its last ten days.
+    const std::uint64_t now_ms = world.wall().unix_ms;
+    const auto removal = wire::sign_record(w.authority_of(hub),
+                                           {"home", now_ms / 1000 + 864'000, {}, wire::Removal{id(stolen), now_ms}});
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.records.publish(removal->envelope, now); }));
     for (int turn = 0; turn < 16; ++turn) {
         renew_all();
         w.run_for(kSoon);
@@ -146,10 +151,25 @@ TEST_F(Issuers, ThousandsOfRemovalsReachANewcomerAndAreForgottenInTime) {
             ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.issuing.remove({{high, low, 1}}, now); }));
     const std::size_t node = member(hub);
     EXPECT_TRUE(w.run_until([&] { return records(node).size() == 2000; }, kSoon));
-    for (int turn = 0; turn < 19; ++turn)
-        renew_all();
+    world.skip(std::chrono::seconds(wire::kHandSignedLifeMaxS + 2 * wire::kClockSkewMaxS));
     w.run_for(61s);
     EXPECT_EQ(records(hub).size() + records(node).size(), 0U);
+}
+
+TEST_F(Issuers, ANarrowerTicketVoidsTheFormerOneEverywhere) {
+    const std::size_t node = member(hub), other = member(hub);
+    const wire::AdmissionTicket wide = ticket(node);
+    const base::SecretKey& authority = w.authority_of(hub);
+    for (const bool is_narrower : {false, true}) {
+        wire::AdmissionTicket next = wide;
+        next.issuance.reset();
+        if (is_narrower) next.topics = {{wire::TopicRight::publish, "cam/**"}};
+        const auto given = admission::make_ticket(authority, next, world.wall());
+        ASSERT_TRUE(w.on(node, [&](auto& all, auto now) { return all.admission.take_ticket(*given, now); }));
+        w.run_for(kSoon);
+        EXPECT_EQ(records(other).voiding(authority.id(), wide) != nullptr, is_narrower);
+        EXPECT_TRUE(meet(node, other, kSoon));
+    }
 }
 
 TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
@@ -232,7 +252,8 @@ TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {
     const ClosedYearReport report = run_closed_year({1, 16, 30});
     EXPECT_EQ(report.findings, std::vector<std::string>());
     EXPECT_GT(report.returns_after_expiry, 0U);
-    EXPECT_GT(report.removals, report.records_most);
+    EXPECT_GT(report.records_most, 0U);
+    EXPECT_LE(report.records_most, report.removals);
 }
 
 TEST(ClosedYear, WithoutAGraceItFindsASleeperThatIsShutOut) {

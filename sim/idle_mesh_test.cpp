@@ -160,7 +160,8 @@ TEST(IdleMesh, AMemberThatAsksForDialsWithoutEndIsRefusedAndNamed) {
     for (std::size_t node = 0; node <= kMembers; ++node)
         campaign.nodes.push_back(mesh.world.World::addr(node));
     campaign.ticket_of = [&](const base::EndpointId& id) {
-        return wire::sign_ticket(mesh.owner.authority_of(0), {1, "farm", id, {}, {}, kWallClockStart / 1000 + 3600, 1})
+        return wire::sign_ticket(mesh.owner.authority_of(0),
+                                 {"farm", id, {}, {}, kWallClockStart / 1000 + 3600, kWallClockStart})
             .envelope;
     };
     const std::size_t asker = mesh.world.add_hostile(campaign, base::SocketAddr::v4(198, 51, 100, 1, 4000));

@@ -122,13 +122,8 @@ void ReachSites::install(Role role) {
     own.admission.authority = authority_of_mesh(home).id().hex();
     for (std::uint8_t mesh = 1; mesh <= mesh_number(reach_, kGatewayB); ++mesh) {
         const auto use = mesh == home ? wire::AdmissionUse::member : wire::AdmissionUse::visitor;
-        const wire::AdmissionTicket ticket{wire::kAdmissionVersion,
-                                           "mesh" + std::to_string(mesh),
-                                           world_.id(role),
-                                           use,
-                                           {},
-                                           kWallClockStart / 1000 + 864'000,
-                                           role + 1U};
+        const wire::AdmissionTicket ticket{"mesh" + std::to_string(mesh),    world_.id(role), use, {},
+                                           kWallClockStart / 1000 + 864'000, kWallClockStart};
         own.admission.tickets.push_back(wire::admission_text(wire::sign_ticket(authority_of_mesh(mesh), ticket)));
     }
 }

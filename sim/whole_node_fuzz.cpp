@@ -26,7 +26,7 @@ base::Bytes ticket_of(const base::SecretKey& authority, const base::EndpointId& 
     ticket.mesh = "mesh1";
     ticket.node = id;
     ticket.expires_unix_s = sim::kWallClockStart / 1000 + 86'400;
-    ticket.serial = 1U + id.bytes[0];
+    ticket.signed_unix_ms = sim::kWallClockStart;
     return wire::sign_ticket(authority, std::move(ticket)).envelope;
 }
 

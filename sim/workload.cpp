@@ -156,18 +156,16 @@ base::Bytes Workload::ticket_of(const base::EndpointId& id, std::uint64_t serial
     ticket.node = id;
     ticket.use = use;
     ticket.expires_unix_s = kWallClockStart / 1000 + kTicketLifeS;
-    ticket.serial = serial;
-    ticket.version = wire::kTopicGrantsVersion;
+    ticket.signed_unix_ms = kWallClockStart + serial;
     ticket.topics = {{wire::TopicRight::publish, "test/**"},
                      {wire::TopicRight::subscribe, "test/**"},
                      {wire::TopicRight::keep, "test/**"}};
     return wire::sign_ticket(authority_, std::move(ticket)).envelope;
 }
 
-base::Bytes Workload::revocations(std::uint64_t serial) {
-    revoked_.push_back({serial, kWallClockStart / 1000 + kTicketLifeS});
-    std::sort(revoked_.begin(), revoked_.end());
-    return wire::sign_revocations(authority_, {wire::kAdmissionVersion, "mesh2", revoked_.size(), revoked_}).envelope;
+base::Bytes Workload::revocation(std::size_t node, std::uint64_t serial) const {
+    const wire::Removal removal{world_.id(node), kWallClockStart + serial, true};
+    return wire::sign_record(authority_, {"mesh2", kWallClockStart / 1000 + kTicketLifeS, {}, removal})->envelope;
 }
 
 // Some seeds do much at a time, others leave nodes time to notice what happened.

@@ -79,7 +79,7 @@ struct Member {
     std::string type;
     bool is_fixed = false;  // Keeps its address: where the others begin to look.
     std::uint32_t lives = 0;
-    std::uint64_t serial = 0;  // Of its ticket.
+    std::uint64_t serial = 0;  // Orders its tickets.
     Standing standing = Standing::member;
     bool has_token_mesh = false;
     bool is_issuer = false;  // It is never retired: it may be the only one to know of a removal.
@@ -154,7 +154,7 @@ public:
     std::uint64_t new_serial() { return ++serials_; }
     // Signed by the authority of the closed mesh.
     [[nodiscard]] base::Bytes ticket_of(const base::EndpointId& id, std::uint64_t serial, wire::AdmissionUse use) const;
-    [[nodiscard]] base::Bytes revocations(std::uint64_t serial);
+    [[nodiscard]] base::Bytes revocation(std::size_t node, std::uint64_t serial) const;
     [[nodiscard]] const base::EndpointId& authority() const { return authority_.id(); }
 
     // A name that somebody has, or nobody.
@@ -267,7 +267,6 @@ private:
     std::uint64_t order_ = 0;
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
-    std::vector<wire::RevokedTicket> revoked_;
     std::map<EventId, PublishedEvent> published_;
     std::set<std::string> peered_;  // Meshes that have let the other one with tokens in.
     std::chrono::days days_passed_{};

@@ -129,10 +129,10 @@ std::string revoke(Workload& w, std::size_t node, base::Rng&) {
     if (!takes_tickets_by_hand(w, node)) return "";
     const std::uint64_t old = w.member(node).serial;
     w.renew_ticket(node);
-    w.stack(node).services()->admission.take_revocations(w.revocations(old), w.now());
-    if (w.stack(node).services()->admission.revocations_version() == 0 ||
-        w.stack(node).services()->admission.authority() != w.authority())
-        w.judge().find(to_text(w.life(node)) + " did not take a list of revocations");
+    const base::Bytes record = w.revocation(node, old);
+    (void)w.stack(node).services()->records.publish(record, w.now());  // Its disk may be full.
+    if (!w.stack(node).services()->admission.state().gatekeeper().records().has(record))
+        w.judge().find(to_text(w.life(node)) + " did not take a revocation");
     return "serial " + std::to_string(old);
 }
 

@@ -45,7 +45,7 @@ constexpr std::array kOperations{
     Operation{"renew_ticket", 2, operation::renew_ticket,
               "Admission::set_admission Admission::take_ticket Node::admit"},
     Operation{"trust", 2, operation::trust, "Admission::trust Admission::distrust Node::trust Node::distrust"},
-    Operation{"revoke", 2, operation::revoke, "Admission::take_revocations Node::revoke"},
+    Operation{"revoke", 2, operation::revoke, "Node::revoke"},
     Operation{"join_topic", 5, operation::join_topic, "Stack::join_topic Endpoint::join"},
     Operation{"leave_topic", 2, operation::leave_topic, "Stack::leave_topic Endpoint::leave"},
     Operation{"broadcast", 6, operation::broadcast, "Stack::broadcast Endpoint::broadcast"},

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""`grapevine mesh`: authorities, tickets and lists of revocations, made, shown and refused offline."""
+"""`grapevine mesh`: authorities, tickets and records, made, shown and refused offline."""
 
+import datetime
 import json
 import os
 import sys
@@ -9,6 +10,7 @@ import cli_support as cli
 
 NODE = "ab" * 32
 OTHER = "cd" * 32
+NEXT_YEAR = f"{datetime.date.today().year + 1}-06-01"
 
 
 def create(home, name="mesh1", folder="."):
@@ -58,18 +60,18 @@ def bad_authority_files_have_causes_of_their_own(home):
 
 def a_ticket_says_whom_it_admits(home):
     file, ident = create(home)
-    text = admit(home, file, "--id", NODE, "--types", "gateway,broker", "--until", "2199-01-01")
+    text = admit(home, file, "--id", NODE, "--types", "gateway,broker", "--until", NEXT_YEAR)
     assert text.startswith("admit") and text.count("\n") == 1
     code, seen, err = show(home, text.strip())
     assert code == 0, err
-    serial, when = seen.pop("serial"), seen.pop("signed")
-    assert serial.isdigit() and when.endswith("Z") and seen == {"kind": "ticket", "mesh": "mesh1", "id": NODE, "use": "member",
-                                         "types": ["broker", "gateway"], "expires": "2199-01-01T00:00:00Z",
+    when = seen.pop("signed")
+    assert when.endswith("Z") and seen == {"kind": "ticket", "mesh": "mesh1", "id": NODE, "use": "member",
+                                         "types": ["broker", "gateway"], "expires": NEXT_YEAR + "T00:00:00Z",
                                          "authority": ident, "holds": True}
     lines = cli.run(home, "mesh", "show", text.strip())[1]
     assert "holds      yes" in lines and "broker, gateway" in lines, lines
     out = admit(home, file, "--id", NODE, "--use", "visitor", "--for", "30d", "--out", home / "t")
-    assert out.startswith("serial ") and show(home, home / "t")[1]["use"] == "visitor", out
+    assert out.startswith("ticket for ") and show(home, home / "t")[1]["use"] == "visitor", out
 
 
 def a_ticket_that_does_not_hold_says_why(home):
@@ -86,10 +88,7 @@ def a_ticket_that_does_not_hold_says_why(home):
                              (("--type", "gateway"), 3, "wrong_type")]:
         got, seen, err = show(home, ticket, *words)
         assert got == code and seen["holds"] is False and seen["why"] == why, (words, got, seen, err)
-    cli.run(home, "mesh", "revoke", "--authority", file, "--list", home / "l", ticket)
-    got, seen, _ = show(home, ticket, "--list", home / "l")
-    assert got == 3 and seen["why"] == "revoked", seen
-    assert "no: ticket " in cli.run(home, "mesh", "show", ticket, "--list", home / "l")[1]
+    assert "no: ticket " in cli.run(home, "mesh", "show", ticket, "--id", OTHER)[1]
 
 
 def cut_and_altered_tickets_are_no_tickets(home):
@@ -107,29 +106,18 @@ def cut_and_altered_tickets_are_no_tickets(home):
     assert show(home, home / "absent")[0] == 4
 
 
-def a_list_has_versions_and_a_bound(home):
+def a_revocation_is_signed_offline(home):
     file, ident = create(home)
-    path = home / "l"
-    revoke = ("mesh", "revoke", "--authority", file, "--list", path)
-    assert cli.run(home, *revoke, "7", "9")[1] == "version 1, 2 of 256 revoked\n"
+    revoke = ("mesh", "revoke", "--authority", file)
     ticket = admit(home, file, "--id", NODE, "--for", "1h").strip()
-    code, out, err = cli.run(home, *revoke, ticket, "7", "--json")
-    assert code == 0 and json.loads(out)["version"] == "2" and json.loads(out)["revoked"] == 3, (out, err)
-    code, seen, _ = show(home, path, "--authority", ident)
-    assert code == 0 and seen["kind"] == "revocations" and [row["serial"] for row in seen["revoked"]][:2] == ["7", "9"]
-    for first in range(100, 400, 64):
-        code, _, err = cli.run(home, *revoke, *range(first, first + 64))
-        if code != 0:
-            break
-    assert code == 1 and "revoked tickets where 256 are allowed" in err, err
-    before = path.read_bytes()
+    for words in ["--id", NODE], [ticket]:
+        record = cli.run(home, *revoke, *words)[1].strip()
+        code, seen, _ = show(home, record, "--authority", ident)
+        assert code == 0 and seen["kind"] == "record" and seen["node"] == NODE, seen
+        assert cli.run(home, "mesh", "show", record[:-9])[0] == 2
     other, _ = create(home, "mesh2")
-    code, _, err = cli.run(home, "mesh", "revoke", "--authority", other, "--list", path, "5")
-    assert code == 1 and "is of authority" in err and path.read_bytes() == before, err
     code, _, err = cli.run(home, *revoke, admit(home, other, "--id", NODE, "--for", "1h").strip())
     assert code == 1 and "is of authority" in err, err
-    path.write_bytes(before[:-9])
-    assert cli.run(home, *revoke, "5")[0] == 2
 
 
 def bad_words_are_named(home):
@@ -147,9 +135,8 @@ def bad_words_are_named(home):
             (("admit", "--authority", file, "--id", NODE, "--use", "guest", "--for", "1d"), "--use: 'guest' is none of"),
             (("admit", "--authority", file, "--id", NODE, "--types", "a,B", "--for", "1d"), "ticket for node abababab"),
             (("admit", "--authority", file, "--id", NODE, "--mesh", "M", "--for", "1d"), "ticket for node abababab"),
-            (("revoke", "--authority", file, "7"), "--list: is required"),
-            (("revoke", "--authority", file, "--list", home / "l"), "--id: is required: the node to revoke; or a ticket"),
-            (("revoke", "--authority", file, "--list", home / "l", "99999999999999999999"), "SERIAL: '9999"),
+            (("admit", "--authority", file, "--id", NODE, "--for", "105w"), "ticket for node abababab"),
+            (("revoke", "--authority", file), "--id, TICKET: one of them is required"),
             (("show", file, "--authority", "nobody"), "--authority: 'nobody' is neither"),
     ]:
         code, out, err = cli.run(home, "mesh", *words)
@@ -159,4 +146,4 @@ def bad_words_are_named(home):
 if __name__ == "__main__":
     sys.exit(cli.main([an_authority_is_private_and_never_overwritten, bad_authority_files_have_causes_of_their_own,
                        a_ticket_says_whom_it_admits, a_ticket_that_does_not_hold_says_why,
-                       cut_and_altered_tickets_are_no_tickets, a_list_has_versions_and_a_bound, bad_words_are_named]))
+                       cut_and_altered_tickets_are_no_tickets, a_revocation_is_signed_offline, bad_words_are_named]))

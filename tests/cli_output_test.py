@@ -16,7 +16,7 @@ ALONE = {
     "key new": ["key", "new", "new.key"], "key show": ["key", "show", "a.key"],
     "mesh create": ["mesh", "create", "other"],
     "mesh admit": ["mesh", "admit", "--authority", "m.authority", "--id", HEX, "--for", "1h"],
-    "mesh revoke": ["mesh", "revoke", "--authority", "m.authority", "--list", "m.revoked", "--id", HEX],
+    "mesh revoke": ["mesh", "revoke", "--authority", "m.authority", "--id", HEX],
     "sim": ["sim", "--list", "--scenarios", SCENARIOS], "config": ["config"], "completion": ["completion", "bash"],
     "chaos ls": ["chaos", "ls"], "test ls": ["test", "ls"],
 }

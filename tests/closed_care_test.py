@@ -23,7 +23,7 @@ def give(home, *words, **more):
 
 def a_revoked_node_is_out_whatever_tickets_it_has(home):
     closed = Closed(home)
-    revoke = ("revoke", "--authority", closed.file, "--list", home / "list")
+    revoke = ("revoke", "--authority", closed.file)
     with contextlib.ExitStack() as stack:
         seed = stack.enter_context(closed.start("a")).event("ready")
         stolen = stack.enter_context(closed.start("b", [seed["ticket"]]))
@@ -32,13 +32,13 @@ def a_revoked_node_is_out_whatever_tickets_it_has(home):
         cli.wait_until(lambda: closed.known("a") == both, 20, "they know each other")
         code, _, err = mesh(home, "admit", "--authority", closed.file, "--to", name["id"], "--for", "52w")
         assert code == 0, err
-        code, out, err = mesh(home, *revoke, "--to", seed["id"], home / "b.ticket")
-        assert code == 0 and "1 of 256 revoked" in out, (code, out, err)
-        assert "may hold other tickets" in err and f"--id {name['id']}" in err, err
+        code, out, err = mesh(home, *revoke, home / "b.ticket")
+        assert code == 0 and give(home, out.strip(), "--to", seed["id"])[0] == 0, (code, out, err)
+        assert "stay valid" in err and f"--id {name['id']}" in err, err
         # It is put out for a moment if it has not told the others of its second ticket yet.
         cli.wait_until(lambda: closed.known("a") == both, 20, "its second ticket holds")
-        code, out, err = mesh(home, *revoke, "--to", seed["id"], "--id", name["name"])
-        assert code == 0 and err == "", (code, err)
+        code, out, err = mesh(home, *revoke, "--id", name["id"])
+        assert code == 0 and err == "" and give(home, out.strip(), "--to", seed["id"])[0] == 0, (code, err)
         cli.wait_until(lambda: closed.known("a") == {seed["id"]}, 10, "it is out")
         cli.wait_until(lambda: "revoked" in stolen.errors(), 20, "and reads why")
         code, _, err = mesh(home, "admit", "--authority", closed.file, "--to", name["id"], "--for", "1d")
@@ -56,11 +56,11 @@ def what_was_signed_elsewhere_is_given_to_a_running_node(home):
         assert (home / "a" / "ticket").read_text() == renewed.read_text()
         code, out, err = give(home, "-", "--json", stdin=renewed.read_bytes())
         assert code == 0 and json.loads(out)["kind"] == "ticket", (code, out, err)
-        # A list, which is told once and is no error when it comes again.
-        assert mesh(home, "revoke", "--authority", closed.file, "--list", home / "list", "--id", "ab" * 32)[0] == 0
+        # A record, which is no error when it comes again.
+        (home / "record").write_text(mesh(home, "revoke", "--authority", closed.file, "--id", "ab" * 32)[1])
         for _ in range(2):
-            code, out, err = give(home, home / "list")
-            assert code == 0 and "version 1" in out, (code, out, err)
+            code, out, err = give(home, home / "record")
+            assert code == 0 and "has the record" in out, (code, out, err)
         # A visitor's ticket for another mesh.
         assert mesh(home, "create", "m2", "--out", home)[0] == 0
         code, text, err = mesh(home, "admit", "--authority", home / "m2.authority", "--id", ready["id"], "--use", "visitor",
@@ -74,8 +74,7 @@ def what_was_signed_elsewhere_is_given_to_a_running_node(home):
     with cli.Program(home, "node", *closed.words("a", ticket=closed.ticket("a", "--for", "1m")), "--clock-offset",
                      "3600000") as node:
         node.event("ready")
-        kept = mesh(home, "show", home / "a" / "revocations", "--json")[1]
-        assert json.loads(kept)["revoked"][0]["node"] == "ab" * 8, kept
+        assert b"\xab" * 32 in (home / "a" / "records").read_bytes()
 
 
 def what_does_not_hold_is_not_given(home):
@@ -92,13 +91,13 @@ def what_does_not_hold_is_not_given(home):
             return out.strip()
 
         revoked = signed("--for", "1d")
-        assert mesh(home, "revoke", "--authority", closed.file, "--list", home / "list", "--to", ready["id"], revoked)[0] == 0
+        assert give(home, signed("--for", "1d"), mesh(home, "revoke", "--authority", closed.file, revoked)[1].strip())[0] == 0
         foreign = home / "foreign" / "m1.authority"
-        assert mesh(home, "revoke", "--authority", foreign, "--list", home / "foreign-list", "1")[0] == 0
+        record = mesh(home, "revoke", "--authority", foreign, "--id", ready["id"])[1].strip()
         for word, wanted, text in [(other, 3, "is for node"), (signed("--for", "1d", "--types", "gateway"), 3, "type 'broker'"),
                                    (signed("--for", "1d", "--use", "visitor"), 3, "is a visitor's"),
-                                   (revoked, 3, "is revoked by list 1"), (signed("--for", "1d", by=foreign), 1, "is of authority"),
-                                   (home / "foreign-list", 1, "is of authority"), (revoked[:99], 2, "admission ticket"),
+                                   (revoked, 2, "is revoked"), (signed("--for", "1d", by=foreign), 1, "is of authority"),
+                                   (record, 5, "does not count here"), (revoked[:99], 2, "admission ticket"),
                                    (home / "nothing", 4, "does not exist"), (closed.file, 2, "authority's secret")]:
             code, out, err = give(home, word)
             assert code == wanted and out == "" and text in err and err.count("\n") == 1, (word, code, out, err)

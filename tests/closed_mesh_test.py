@@ -58,8 +58,7 @@ def what_is_configured_badly_is_named(home):
             (["--authority", mesh.id, "--ticket", other], {}, "own ticket: ticket "),
             (["--authority", mesh.id, "--ticket", visitor], {}, "own ticket: ticket "),
             (["--authority", "cd" * 32, "--ticket", mesh.ticket("a")], {}, ""),
-            (["--ticket", mesh.ticket("a")], {}, "--ticket, --revocations: mesh 'm1' is open"),
-            (["--authority", mesh.id, "--ticket", mesh.ticket("a"), "--revocations", cut], {}, "--revocations: revocations file"),
+            (["--ticket", mesh.ticket("a")], {}, "--ticket: mesh 'm1' is open"),
             (["--authority", mesh.id, "--ticket", mesh.ticket("a"), "--ticket", mesh.ticket("a")], {}, "--ticket: two tickets"),
     ]:
         code, out, err = cli.run(home, *base, *words, env=env)
@@ -78,18 +77,16 @@ def a_revoked_node_is_put_out_and_stays_out(home):
         bad = stack.enter_context(mesh.start("c", [seed["ticket"]])).event("ready")
         everybody = {seed["id"], other["id"], bad["id"]}
         cli.wait_until(lambda: all(mesh.known(n) == everybody for n in "abc"), 20, "all know each other")
-        code, out, err = cli.run(home, "mesh", "revoke", "--authority", mesh.file, "--list", home / "list", "--to", other["id"],
-                                 home / "c.ticket")
-        assert code == 0 and out.startswith("version 1, 1 of 256"), (code, out, err)
+        code, out, err = cli.run(home, "remove", bad["id"], "--authority", mesh.file, "--data-dir", home / "b")
+        assert code == 0 and out.startswith("removed"), (code, out, err)
         rest = everybody - {bad["id"]}
         cli.wait_until(lambda: mesh.known("a") == rest and mesh.known("b") == rest, 10, "it is out everywhere")
         cli.wait_until(lambda: cli.run(home, "health", "--data-dir", home / "c")[0] == 1, 30, "it says so itself")
         for node in (seed, other):  # Of the two others that run here, the revoked one is not asked.
             code, out, err = cli.run(home, "ping", "--count", "1", node["name"])
             assert code == 0, (code, out, err)
-        # Kept over a restart, and not undone by an older list.
-        assert (home / "a" / "revocations").read_text() == (home / "list").read_text()
-        assert cli.run(home, "mesh", "show", home / "c.ticket", "--list", home / "a" / "revocations")[0] == 3
+        records = home / "a" / "records"
+        cli.wait_until(lambda: records.exists() and bytes.fromhex(bad["id"]) in records.read_bytes(), 10, "it is saved")
 
 
 def a_ticket_is_renewed_without_a_restart(home):

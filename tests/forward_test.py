@@ -148,8 +148,7 @@ def a_backend_learns_who_calls_until_that_one_is_revoked(home):
         header = server.recv(1000)
         assert header.startswith(b"\r\n\r\n\0\r\nQUIT\n") and header.endswith(app.name.encode() + b"\xe2\0\x011"), header
         assert carries(client, server) and "can call itself" not in db.errors()
-        code, _, err = cli.run(home, "mesh", "revoke", "--authority", closed.file, "--list", home / "list",
-                               "--id", app.id, "--to", db.name)
+        code, _, err = cli.run(home, "remove", app.id, "--authority", closed.file, "--data-dir", home / "db")
         assert code == 0, err
         assert is_reset(server) and is_reset(client)
 

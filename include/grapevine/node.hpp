@@ -75,7 +75,6 @@ struct NodeOptions {
     /// As `grapevine mesh admit` prints them: this node's own, which a closed mesh requires, and those for other meshes
     /// that it visits.
     std::vector<std::string> tickets{};
-    std::string revocations{};  ///< The mesh's list of revocations, as `grapevine mesh revoke` writes it; may be empty.
     std::chrono::milliseconds gossip_interval{2000};  ///< Least time between change-driven digests.
     /// For how long a member is kept that is out of reach, and that nobody has accused, as behind a partition. A member
     /// that stops answering is dropped sooner: see `probe_interval`.
@@ -381,8 +380,9 @@ public:
     /// more.
     Status trust(std::string_view authority);
     Status distrust(std::string_view authority);
-    /// A newer list of revocations: it is told to the mesh, and whom it names is put out at once.
-    Status revoke(std::string_view list);
+    /// Tells the mesh a record that `grapevine mesh revoke` has printed. Its tickets are void at once. Errors: it is
+    /// malformed, or not of this mesh's authority.
+    Status revoke(std::string_view record);
     /// Called when somebody asks the node to stop through its control socket. Without a handler the process gets
     /// SIGTERM.
     void on_stop_request(std::function<void()> handler);

@@ -12,7 +12,7 @@ WIRE = {"Encoding": "postcard envelope strict_envelope trace_codec",
         "iroh's formats": "addr gossip relay endpoint_txt pkarr",
         "Within a mesh": "digest mesh delivery path_probe address_offer",
         "Between meshes": "summary resolve watch",
-        "Admission": "admission issuer_certificate join_token mesh_record revoked_nodes admission_messages",
+        "Admission": "admission issuer_certificate join_token mesh_record admission_messages",
         "Events": "topic_names event_batch event_frames event_cursor event_holders event_files"}
 
 

@@ -16,7 +16,6 @@
 #include "base/ed25519.hpp"
 #include "base/time.hpp"
 #include "wire/admission.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::admission::testing {
 
@@ -47,35 +46,28 @@ inline const base::SecretKey& other_authority() {
     return kKey;
 }
 
-// A member's ticket of "mesh1" for any type, good for an hour; its serial is the node's number.
+// A member's ticket of "mesh1" for any type, good for an hour.
 inline wire::AdmissionTicket ticket(std::uint8_t node) {
     wire::AdmissionTicket made;
     made.mesh = "mesh1";
     made.node = id(node);
     made.expires_unix_s = kStartS + 3600;
-    made.serial = node;
+    made.signed_unix_ms = kStartS * 1000;
     return made;
 }
 inline wire::AdmissionTicket visitor_ticket(std::uint8_t node) {
     wire::AdmissionTicket made = ticket(node);
     made.use = Use::visitor;
-    made.serial = 100U + node;
     return made;
 }
 inline base::Bytes bytes_of(wire::AdmissionTicket made, const base::SecretKey& by = authority()) {
     return wire::sign_ticket(by, std::move(made)).envelope;
 }
 
-inline base::Bytes list_of(std::uint64_t version, const std::vector<std::uint64_t>& serials,
-                           const base::SecretKey& by = authority(), const std::string& mesh = "mesh1",
-                           const std::set<base::EndpointId>& nodes = {}) {
-    wire::RevocationList list{wire::kAdmissionVersion, mesh, version, {}};
-    for (const std::uint64_t serial : serials)
-        list.revoked.push_back({serial, kStartS + 3600});
-    for (const base::EndpointId& node : nodes)
-        list.revoked.push_back(wire::revoked_node(node, kStartS));
-    std::sort(list.revoked.begin(), list.revoked.end());
-    return wire::sign_revocations(by, std::move(list)).envelope;
+// Of the tickets that were signed until `since`.
+inline base::Bytes removal_of(std::uint8_t node, const base::SecretKey& by = authority(),
+                              const std::string& mesh = "mesh1", base::Duration since = 0s) {
+    return wire::sign_record(by, {mesh, wire::kExpiryMax, {}, wire::Removal{id(node), wall(since).unix_ms}})->envelope;
 }
 
 inline Policy open_policy() {

@@ -11,9 +11,6 @@ constexpr bool mirrors(T value, wire::AdmissionFault fault) {
 static_assert(mirrors(Cause::malformed, wire::AdmissionFault::malformed) &&
               mirrors(Cause::bad_signature, wire::AdmissionFault::bad_signature) &&
               mirrors(Cause::no_ticket, static_cast<wire::AdmissionFault>(wire::kAdmissionFaults)));
-static_assert(mirrors(ListRefusal::malformed, wire::AdmissionFault::malformed) &&
-              mirrors(ListRefusal::bad_signature, wire::AdmissionFault::bad_signature) &&
-              mirrors(ListRefusal::open_mesh, static_cast<wire::AdmissionFault>(wire::kAdmissionFaults)));
 
 }  // namespace
 
@@ -24,14 +21,6 @@ std::string_view name(Cause cause) {
         "revoked",   "foreign_authority", "holders_full",    "postdated",
     };
     return cause < Cause::count_ ? kNames[static_cast<std::size_t>(cause)] : "unknown";
-}
-
-std::string_view name(ListRefusal refusal) {
-    static constexpr std::array<std::string_view, kListRefusals> kNames{
-        "malformed", "oversized",  "unknown_version",   "unknown_kind", "bad_name", "bad_signature",
-        "open_mesh", "other_mesh", "foreign_authority", "older",        "known",    "conflicting",
-    };
-    return refusal < ListRefusal::count_ ? kNames[static_cast<std::size_t>(refusal)] : "unknown";
 }
 
 }  // namespace grapevine::admission

@@ -61,12 +61,11 @@ struct Applicant {
     std::string_view mesh{};  // Of which a visitor says it is a member.
 };
 
-// Yes. An open mesh's grant has neither expiry nor serial.
+// Yes. An open mesh's grant does not expire.
 struct Grant {
     Use use = Use::member;
     std::vector<std::string> types;  // What a member may be; empty: anything.
     std::optional<std::uint64_t> expires_unix_s;
-    std::optional<std::uint64_t> serial;
     friend bool operator==(const Grant&, const Grant&) = default;
 };
 
@@ -109,35 +108,6 @@ struct Holder {
     friend auto operator<=>(const Holder&, const Holder&) = default;
 };
 
-// Why a list of revocations was not taken. The first six mirror wire::AdmissionFault.
-enum class ListRefusal : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_name,
-    bad_signature,
-    open_mesh,
-    other_mesh,
-    foreign_authority,
-    older,        // Than the one that is known: ordinary, on a new link.
-    known,        // The very one: ordinary, too.
-    conflicting,  // The version that is known, with other content: the authority's key was used twice for one version.
-    count_,
-};
-inline constexpr std::size_t kListRefusals = static_cast<std::size_t>(ListRefusal::count_);
-std::string_view name(ListRefusal refusal);
-
-// A newer list counts from now on: say it to the mesh, and on new links.
-struct RevocationsChanged {
-    base::Bytes envelope;
-    friend bool operator==(const RevocationsChanged&, const RevocationsChanged&) = default;
-};
-// A list was refused for a reason that is not ordinary: whoever handed it on is at fault, or the authority.
-struct RevocationsRefused {
-    ListRefusal refusal = ListRefusal::malformed;
-    friend bool operator==(const RevocationsRefused&, const RevocationsRefused&) = default;
-};
 // Their tickets are revoked: close their sessions and drop their entries.
 struct Revoked {
     std::vector<Holder> holders;  // Ascending.
@@ -174,24 +144,19 @@ struct RecordTaken {
     friend bool operator==(const RecordTaken&, const RecordTaken&) = default;
 };
 
-using Effect = std::variant<RevocationsChanged, RevocationsRefused, Revoked, GrantExpired, GrantWithdrawn,
-                            OwnTicketEnds, OwnTicketLost, OwnTicketRestored, RecordTaken>;
+using Effect =
+    std::variant<Revoked, GrantExpired, GrantWithdrawn, OwnTicketEnds, OwnTicketLost, OwnTicketRestored, RecordTaken>;
 using Effects = std::vector<Effect>;
 
 struct Counters {
     std::array<std::uint64_t, kCauses> denied{};
-    std::array<std::uint64_t, kListRefusals> lists_refused{};
     std::uint64_t granted = 0;
     std::uint64_t unrecorded = 0;  // Granted in an open mesh whose table of holders was full.
-    std::uint64_t lists_accepted = 0;
-    std::uint64_t revoked = 0;    // Grants that ended so,
-    std::uint64_t expired = 0;    // so,
-    std::uint64_t withdrawn = 0;  // and by a new policy.
+    std::uint64_t revoked = 0;     // Grants that ended so,
+    std::uint64_t expired = 0;     // so,
+    std::uint64_t withdrawn = 0;   // and by a new policy.
 
     [[nodiscard]] std::uint64_t operator[](Cause cause) const { return denied[static_cast<std::size_t>(cause)]; }
-    [[nodiscard]] std::uint64_t operator[](ListRefusal refusal) const {
-        return lists_refused[static_cast<std::size_t>(refusal)];
-    }
     friend bool operator==(const Counters&, const Counters&) = default;
 };
 

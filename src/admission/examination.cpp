@@ -7,7 +7,6 @@
 
 #include "admission/calendar.hpp"
 #include "base/encoding.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::admission {
 
@@ -26,24 +25,17 @@ bool admits(const wire::AdmissionTicket& ticket, const Applicant& applicant) {
            std::find(ticket.types.begin(), ticket.types.end(), applicant.type) != ticket.types.end();
 }
 
-std::string revocation_text(const wire::RevocationList& list, const base::EndpointId& node) {
-    const std::string text = "is revoked by list " + std::to_string(list.list_version);
-    const auto until = wire::signed_until(list, node);
-    return until ? text + ", with every ticket that its node got until " + utc_text(*until) : text;
-}
-
 std::string removal_text(const wire::SignedRecord& record) {
     if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&record.value.content))
         return "is revoked with issuer " + revocation->issuer.short_hex();
+    if (std::get<wire::Removal>(record.value.content).is_replacement) return "is revoked: a later one has replaced it";
     return "is revoked: its node was removed by " + wire::signer_of(record).short_hex();
 }
 
 // What the fields of a ticket say against it.
 std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, const wire::AdmissionTicket& ticket,
                                 bool by_authority, base::WallTime wall) {
-    const auto deny = [&](Cause cause, const std::string& why) {
-        return Denial{cause, "ticket " + std::to_string(ticket.serial) + ": " + why};
-    };
+    const auto deny = [&](Cause cause, const std::string& why) { return Denial{cause, "ticket " + why}; };
     if (ticket.mesh != rules.mesh)
         return deny(Cause::other_mesh, "is for mesh " + quote(ticket.mesh) + ", not " + quote(rules.mesh));
     if (ticket.node != applicant.id)
@@ -53,8 +45,6 @@ std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, 
     if (has_expired(ticket.expires_unix_s, wall))
         return deny(Cause::expired, "expired " + utc_text(ticket.expires_unix_s) +
                                         " by this node's clock, which says " + utc_text(wall.unix_ms / 1000));
-    if (by_authority && rules.revoked != nullptr && wire::revokes(*rules.revoked, ticket))
-        return deny(Cause::revoked, revocation_text(*rules.revoked, ticket.node));
     if (const auto* record =
             by_authority && rules.records != nullptr ? rules.records->voiding(rules.authority, ticket) : nullptr)
         return deny(Cause::revoked, removal_text(*record));
@@ -78,12 +68,11 @@ tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Appli
     if (!ticket) return refuse({static_cast<Cause>(ticket.error().fault), ticket.error().message});
     const bool by_authority = ticket->authority == rules.authority;  // Who alone can revoke its tickets.
     if (auto denial = objection(rules, applicant, ticket->value, by_authority, wall)) return refuse(*std::move(denial));
-    const std::string which = "ticket " + std::to_string(ticket->value.serial) + ": ";
     if (!by_authority)
-        return refuse({Cause::foreign_authority, which + "is of authority " + ticket->authority.short_hex() + ", not " +
+        return refuse({Cause::foreign_authority, "ticket is of authority " + ticket->authority.short_hex() + ", not " +
                                                      rules.authority.short_hex()});
     if (!wire::signature_holds(*ticket, &memo))
-        return refuse({Cause::bad_signature, which + "is not signed by authority " + rules.authority.short_hex()});
+        return refuse({Cause::bad_signature, "ticket is not signed by authority " + rules.authority.short_hex()});
     return *std::move(ticket);
 }
 

@@ -16,8 +16,7 @@ namespace grapevine::admission {
 struct Rules {
     std::string_view mesh;
     base::EndpointId authority;
-    const wire::RevocationList* revoked = nullptr;  // Null: no list is known.
-    const Records* records = nullptr;               // Null: none.
+    const Records* records = nullptr;  // Null: none.
 };
 
 // In this order, each failure with a cause of its own: size and form, mesh, id, use, type, expiry, revocation,

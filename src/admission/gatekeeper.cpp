@@ -7,7 +7,6 @@
 
 #include "admission/calendar.hpp"
 #include "wire/digest.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::admission {
 
@@ -18,30 +17,14 @@ base::Bytes kept_ticket(base::ByteView ticket) {
     return {ticket.begin(), ticket.end()};
 }
 
-tl::unexpected<ListRefusal> refuse(ListRefusal refusal) {
-    return tl::unexpected<ListRefusal>(refusal);
-}
-
-// Only a ticket whose node or serial is in the list is read again.
-bool is_revoked(const wire::SignedRevocations& list, const base::EndpointId& node, std::uint64_t serial,
-                base::ByteView ticket) {
-    if (list.value.find(serial) == nullptr && !wire::signed_until(list.value, node)) return false;
-    const auto read = wire::read_ticket(ticket);
-    return read && read->authority == list.authority && wire::revokes(list.value, read->value);
-}
-
-// Seconds since the epoch from which on a ticket expires soon, for one that was taken at `wall`.
-std::uint64_t ends_from(const wire::AdmissionTicket& ticket, base::WallTime wall) {
-    const std::uint64_t begun = std::min(wire::signed_at(ticket).value_or(wall.unix_ms / 1000), ticket.expires_unix_s);
+// Seconds since the epoch from which on a ticket expires soon.
+std::uint64_t ends_from(const wire::AdmissionTicket& ticket) {
+    const std::uint64_t begun = std::min(ticket.signed_unix_ms / 1000, ticket.expires_unix_s);
     return ticket.expires_unix_s - std::min((ticket.expires_unix_s - begun) / 3, kTicketEndsMaxS);
 }
 
 std::string subject_of(const Applicant& applicant) {
     return applicant.id.short_hex() + " as " + std::string(wire::name(applicant.wanted)) + ": ";
-}
-
-bool is_ordinary(ListRefusal refusal) {
-    return refusal == ListRefusal::older || refusal == ListRefusal::known;
 }
 
 }  // namespace
@@ -77,8 +60,7 @@ Rules Gatekeeper::rules_for(const Policy& policy, base::ByteView ticket) const {
         const auto read = wire::read_ticket(ticket);
         if (read && read->authority == *policy.second_authority) authority = read->authority;
     }
-    const auto list = revocations_.find(authority);
-    return {policy.mesh, authority, list == revocations_.end() ? nullptr : &list->second.value, &records_};
+    return {policy.mesh, authority, &records_};
 }
 
 base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::WallTime wall) {
@@ -101,7 +83,7 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     const auto ticket = is_first && read && read->value.issuance ? examine_but_expiry(rules, self, memo())
                                                                  : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
-    return Own{ticket->value.expires_unix_s, ticket->value.serial, ends_from(ticket->value, wall)};
+    return Own{ticket->value.expires_unix_s, ends_from(ticket->value)};
 }
 
 Decision Gatekeeper::deny(const Applicant& applicant, Denial denial) {
@@ -111,12 +93,12 @@ Decision Gatekeeper::deny(const Applicant& applicant, Denial denial) {
 }
 
 Decision Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall) {
-    if (!closed()) return Grant{applicant.wanted, {}, std::nullopt, std::nullopt};
+    if (!closed()) return Grant{applicant.wanted, {}, std::nullopt};
     if (const wire::Peering* with = applicant.wanted == Use::visitor ? peering(applicant.mesh) : nullptr)
         return examine_peered(*with, applicant, wall);
     auto ticket = examine(rules_for(policy_, applicant.ticket), applicant, wall, memo());
     if (!ticket) return std::move(ticket.error());
-    return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s, ticket->value.serial};
+    return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s};
 }
 
 Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall) {
@@ -147,48 +129,6 @@ std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& deni
     return words + ": " + denial.message.substr(denial.message.starts_with(subject) ? subject.size() : 0);
 }
 
-tl::expected<wire::SignedRevocations, ListRefusal> Gatekeeper::screen(base::ByteView envelope) const {
-    if (!closed()) return refuse(ListRefusal::open_mesh);
-    for (const auto* known : lists())
-        if (std::equal(envelope.begin(), envelope.end(), known->envelope.begin(), known->envelope.end()))
-            return refuse(ListRefusal::known);
-    auto list = wire::read_revocations(envelope);
-    if (!list) return refuse(static_cast<ListRefusal>(list.error().fault));
-    if (list->value.mesh != policy_.mesh) return refuse(ListRefusal::other_mesh);
-    if (!trusts(list->authority)) return refuse(ListRefusal::foreign_authority);
-    const wire::SignedRevocations* last = revocations(list->authority);
-    const std::uint64_t known = last != nullptr ? last->value.list_version : 0;
-    if (list->value.list_version < known) return refuse(ListRefusal::older);
-    if (last != nullptr && list->value == last->value) return refuse(ListRefusal::known);
-    // A conflict is an alarm about the authority, so nobody else may raise it.
-    if (!wire::signature_holds(*list)) return refuse(ListRefusal::bad_signature);
-    if (list->value.list_version == known) return refuse(ListRefusal::conflicting);
-    return *std::move(list);
-}
-
-void Gatekeeper::on_revocations(base::ByteView envelope, Effects& out) {
-    auto list = screen(envelope);
-    if (!list) {
-        ++counters_.lists_refused[static_cast<std::size_t>(list.error())];
-        if (!is_ordinary(list.error())) out.emplace_back(RevocationsRefused{list.error()});
-        return;
-    }
-    ++counters_.lists_accepted;
-    const base::EndpointId authority = list->authority;
-    const auto& kept = revocations_.insert_or_assign(authority, *std::move(list)).first->second;
-    out.emplace_back(RevocationsChanged{kept.envelope});
-    put_out_revoked(kept, out);
-}
-
-void Gatekeeper::put_out_revoked(const wire::SignedRevocations& list, Effects& out) {
-    auto holders = holders_.remove_if([&](const Holder& holder, const HolderEntry& entry) {
-        return entry.grant.serial && is_revoked(list, holder.id, *entry.grant.serial, entry.ticket);
-    });
-    counters_.revoked += holders.size();
-    if (!holders.empty()) out.emplace_back(Revoked{std::move(holders)});
-    if (own_.serial && is_revoked(list, self_, *own_.serial, policy_.own_ticket)) lose_own(Cause::revoked, out);
-}
-
 void Gatekeeper::lose_own(Cause cause, Effects& out) {
     if (own_.lost) return;
     own_.lost = true;
@@ -214,7 +154,6 @@ base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::Wa
     const bool other_rules = !still_count && (closed() || policy.authority);
     policy_ = std::move(policy);
     own_ = *own;
-    if (closed()) std::erase_if(revocations_, [&](const auto& list) { return !trusts(list.first); });
     if (other_rules && closed()) records_.keep_if([this](const wire::SignedRecord& record) { return counts(record); });
     if (other_rules) judge_again(wall, out);
     schedule(now, wall);
@@ -281,22 +220,6 @@ std::vector<Holder> Gatekeeper::admitted_by(const base::EndpointId& authority) c
         if (ticket && ticket->authority == authority) admitted.push_back(holder);
     });
     return admitted;
-}
-
-const wire::SignedRevocations* Gatekeeper::revocations(const base::EndpointId& authority) const {
-    const auto found = revocations_.find(authority);
-    return trusts(authority) && found != revocations_.end() ? &found->second : nullptr;
-}
-
-const wire::SignedRevocations* Gatekeeper::revocations() const {
-    return closed() ? revocations(*policy_.authority) : nullptr;
-}
-
-std::vector<const wire::SignedRevocations*> Gatekeeper::lists() const {
-    std::vector<const wire::SignedRevocations*> all;
-    for (const auto& [authority, list] : revocations_)
-        if (trusts(authority)) all.push_back(&list);
-    return all;
 }
 
 }  // namespace grapevine::admission

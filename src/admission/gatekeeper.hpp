@@ -12,14 +12,12 @@
 //  4. A grant stays in the table of holders until release(). If the table is full, a closed mesh admits nobody new,
 //     because it could not expel a peer that it has not recorded. An open mesh admits the peer and counts it
 //     (`unrecorded`). If it is closed later, the caller disconnects the peers that have no grant (find()).
-//  5. A revocation list is accepted if the authority signed it and its version is higher than the known one. Another
-//     list with the same version is refused and counted. A node without a list accepts even an old one, so a caller
-//     that has stored a list passes it to on_revocations() first.
+//  5. A record that voids a ticket ends the grant that rests on it (records.hpp).
 //  6. The wall clock decides only expiry. Deadlines are at most recheck_max ahead, so a clock that is set forward takes
 //     effect within that time. A clock that is set back only makes grants last longer.
 //  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
 //     already: an expelled node must still be able to trust a new authority. When an authority is no longer trusted,
-//     its revocation list is dropped, and each grant is checked again. An open mesh keeps the list, in case it is
+//     its records are dropped, and each grant is checked again. An open mesh keeps the records, in case it is
 //     closed again.
 //  8. While a mesh changes its authority, the tickets of both are accepted. Each authority can revoke only its own
 //     tickets, so a leaked key cannot expel the peers that the other admits.
@@ -33,11 +31,10 @@
 //     visit. Gateways always may, because they look up names.
 // 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
 //
-// The bounds are in Config. An input costs at most two signature checks; a new list or policy also walks the holders.
+// The bounds are in Config. An input costs at most two signature checks; a new record or policy also walks the holders.
 // rate_limits.hpp limits how often a peer can cause a check.
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -71,9 +68,6 @@ public:
     // The last session or entry that stood on this grant is gone.
     void release(const Holder& holder) { holders_.erase(holder); }
 
-    // A list as it came, from whomever.
-    void on_revocations(base::ByteView envelope, Effects& out);
-
     // A record as it came, from whomever; `learned` is when this node first had it. False: it is known, outdated or
     // expired. Errors: it does not count here, or is false.
     base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
@@ -94,12 +88,6 @@ public:
     [[nodiscard]] const Grant* find(const Holder& holder) const;
     // Whether the tickets of this authority count.
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
-    // The list of an authority that counts; null: none is known.
-    [[nodiscard]] const wire::SignedRevocations* revocations(const base::EndpointId& authority) const;
-    // That of the first authority.
-    [[nodiscard]] const wire::SignedRevocations* revocations() const;
-    // Those to say on a new link, as signed.
-    [[nodiscard]] std::vector<const wire::SignedRevocations*> lists() const;
     [[nodiscard]] const Records& records() const { return records_; }
     // Null: this mesh has none with that one.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
@@ -113,7 +101,6 @@ private:
     // What this node's own ticket is good for; without expiry in an open mesh.
     struct Own {
         std::optional<std::uint64_t> expires_unix_s;
-        std::optional<std::uint64_t> serial;
         std::uint64_t ends_unix_s = 0;  // From when on it expires soon.
         bool ends_told = false;
         bool lost = false;
@@ -134,9 +121,7 @@ private:
     void put_out_voided(const std::optional<base::EndpointId>& node, Effects& out);
     void review_own(Effects& out);
     [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
-    [[nodiscard]] tl::expected<wire::SignedRevocations, ListRefusal> screen(base::ByteView envelope) const;
     [[nodiscard]] bool keeps_own(const Policy& policy) const;
-    void put_out_revoked(const wire::SignedRevocations& list, Effects& out);
     void say_own_ends(base::WallTime wall, Effects& out);
     void judge_again(base::WallTime wall, Effects& out);
     void lose_own(Cause cause, Effects& out);
@@ -151,7 +136,6 @@ private:
     base::VerificationMemo memo_;
     Holders holders_;
     Records records_;
-    std::map<base::EndpointId, wire::SignedRevocations> revocations_;  // By authority, of at most two.
     std::optional<base::TimePoint> check_at_;
     Counters counters_;
 };

@@ -1,4 +1,4 @@
-// Random questions, lists, policies and clocks against a reference model, which knows tickets and lists as they were
+// Random questions, removals, policies and clocks against a reference model, which knows tickets as they were
 // before they were signed and judges by the rules written out one after the other. Compared after each step: the
 // verdict with its cause, the effects, who holds a grant, the counters, and that deadlines lie ahead.
 
@@ -48,12 +48,11 @@ struct Shown {
     base::Bytes bytes;
 };
 
-struct List {
+struct Removed {
     std::uint8_t authority = 0;
-    std::uint64_t version = 0;
-    std::set<std::uint64_t> serials;
-    std::set<base::EndpointId> nodes;
-    friend bool operator==(const List&, const List&) = default;
+    base::EndpointId node;
+    std::uint64_t until_ms = 0;
+    friend auto operator<=>(const Removed&, const Removed&) = default;
 };
 
 struct ReferenceModel {
@@ -61,21 +60,22 @@ struct ReferenceModel {
         Shown shown;
         std::string type;
         std::optional<std::uint64_t> expires;
-        std::optional<std::uint64_t> serial;
     };
     std::optional<std::uint8_t> authority;
     bool both = false;  // The other authority counts as well.
     Shown own;
     std::uint64_t own_ends = 0;
     bool ends_told = false;
-    bool own_lost = false;
-    std::map<std::uint8_t, List> lists;
+    bool own_lost = false, own_void = false;
+    std::set<Removed> removals;
     std::map<Holder, Held> held;
 
     [[nodiscard]] bool trusts(std::uint8_t other) const { return authority && (both || *authority == other); }
-    // No ticket here says when it was signed, so that all of a revoked node are revoked.
-    [[nodiscard]] static bool revokes(const List& list, const wire::AdmissionTicket& t) {
-        return list.serials.contains(t.serial) || list.nodes.contains(t.node);
+    [[nodiscard]] bool is_void(const Shown& shown) const {
+        return std::ranges::any_of(removals, [&](const Removed& one) {
+            return one.authority == shown.authority && one.node == shown.fields.node &&
+                   shown.fields.signed_unix_ms <= one.until_ms;
+        });
     }
 
     [[nodiscard]] std::optional<Cause> objection(const base::EndpointId& who, Use wanted, const std::string& type,
@@ -89,9 +89,8 @@ struct ReferenceModel {
         if (wanted == Use::member && !t.types.empty() && std::count(t.types.begin(), t.types.end(), type) == 0)
             return Cause::wrong_type;
         if (t.expires_unix_s <= wall_s) return Cause::expired;
-        const auto list = lists.find(trusts(shown.authority) ? shown.authority : *authority);
         if (!trusts(shown.authority)) return Cause::foreign_authority;
-        if (list != lists.end() && revokes(list->second, t)) return Cause::revoked;
+        if (is_void(shown)) return Cause::revoked;
         if (shown.damaged) return Cause::bad_signature;
         return std::nullopt;
     }
@@ -108,14 +107,13 @@ struct ReferenceModel {
         const std::size_t limit = holder.use == Use::member ? kMembersMax : kVisitorsMax;
         if (!held.contains(holder) && count(holder.use) >= limit)
             return authority ? std::optional(Cause::holders_full) : std::nullopt;
-        held[holder] = {shown, type, {}, {}};
+        held[holder] = {shown, type, {}};
         bind(held[holder]);
         return std::nullopt;
     }
 
     void bind(Held& one) const {
         one.expires = authority ? std::optional(one.shown.fields.expires_unix_s) : std::nullopt;
-        one.serial = authority ? std::optional(one.shown.fields.serial) : std::nullopt;
     }
 };
 
@@ -138,7 +136,7 @@ public:
             switch (byte() % 8) {
                 case 0: wait(); break;
                 case 1: set_policy(); break;
-                case 2: hear_list(); break;
+                case 2: hear_removal(); break;
                 case 3: hear_garbage(); break;
                 case 4: release(); break;
                 default: ask(); break;
@@ -166,7 +164,7 @@ private:
         fields.use = what / 16 % 2 == 0 ? Use::member : Use::visitor;
         if (fields.use == Use::member && what / 32 % 2 == 1) fields.types = {what / 64 % 2 == 0 ? "broker" : "gateway"};
         fields.expires_unix_s = kStartS + byte();
-        fields.serial = byte() % 16;
+        fields.signed_unix_ms = kStartS * 1000 + byte() % 16;
         shown.bytes = bytes_of(fields, authority_of(shown.authority));
         shown.damaged = how % 16 == 1;
         if (shown.damaged) shown.bytes.back() ^= 1U;
@@ -196,44 +194,25 @@ private:
         model_.held.erase(holder);
     }
 
-    void hear_list() {
-        List list;
-        const std::uint8_t how = byte();
-        list.authority = how % 8 == 0 ? 1 : 0;
-        list.version = 1 + byte() % 8;
-        for (std::uint8_t n = how / 8 % 4; n > 0; --n)
-            list.serials.insert(byte() % 16);
-        const bool other_mesh = how / 32 == 1;
-        const bool damaged = how / 32 == 2;
-        if (how / 32 == 3) list.nodes.insert(node_id(static_cast<std::uint8_t>(1 + byte() % kNodes)));
-        base::Bytes bytes = list_of(list.version, {list.serials.begin(), list.serials.end()},
-                                    authority_of(list.authority), other_mesh ? "mesh2" : "mesh1", list.nodes);
+    void hear_removal() {
+        const std::uint8_t how = byte(), by = how % 8 == 0 ? 1 : 0, until = byte() % 16;
+        const auto node = static_cast<std::uint8_t>(1 + byte() % kNodes);
+        const bool other_mesh = how / 32 == 1, damaged = how / 32 == 2;
+        base::Bytes bytes = removal_of(node, authority_of(by), other_mesh ? "mesh2" : "mesh1", until * 1ms);
         if (damaged) bytes.back() ^= 1U;
-        gate_->on_revocations(bytes, out_);
-        expect_list(list, bytes, other_mesh, damaged);
-    }
-
-    void expect_list(const List& list, const base::Bytes& bytes, bool other_mesh, bool damaged) {
-        const auto refused = [&](ListRefusal refusal) { expected_.emplace_back(RevocationsRefused{refusal}); };
-        if (!model_.authority) return refused(ListRefusal::open_mesh);
-        if (other_mesh) return refused(ListRefusal::other_mesh);
-        if (!model_.trusts(list.authority)) return refused(ListRefusal::foreign_authority);
-        const auto known = model_.lists.find(list.authority);
-        const bool knows = known != model_.lists.end();
-        if (knows && (list.version < known->second.version || list == known->second)) return;
-        if (damaged) return refused(ListRefusal::bad_signature);
-        if (knows && list.version == known->second.version) return refused(ListRefusal::conflicting);
-        model_.lists[list.authority] = list;
-        expected_.emplace_back(RevocationsChanged{bytes});
+        (void)gate_->take_record(bytes, wall(), wall(), out_);
+        if (other_mesh || damaged || !model_.trusts(by)) return;
+        if (!model_.removals.insert({by, node_id(node), kStartS * 1000 + until}).second) return;
+        expected_.emplace_back(RecordTaken{bytes});
         std::vector<Holder> gone;
         for (const auto& [holder, held] : model_.held)
-            if (held.shown.authority == list.authority && ReferenceModel::revokes(list, held.shown.fields))
-                gone.push_back(holder);
+            if (model_.is_void(held.shown)) gone.push_back(holder);
         for (const Holder& holder : gone)
             model_.held.erase(holder);
         if (!gone.empty()) expected_.emplace_back(Revoked{gone});
-        if (model_.own.authority == list.authority && ReferenceModel::revokes(list, model_.own.fields))
-            lose_own(Cause::revoked);
+        if (!model_.is_void(model_.own) || std::exchange(model_.own_void, true)) return;
+        model_.own_lost = false;
+        lose_own(Cause::revoked);
     }
 
     void lose_own(Cause cause) {
@@ -243,11 +222,10 @@ private:
     }
 
     void hear_garbage() {
-        base::Bytes bytes = list_of(9, {1});
+        base::Bytes bytes = removal_of(1);
         const std::uint8_t cut = byte();
         bytes.resize(std::min<std::size_t>(cut, bytes.size() - 1));
-        gate_->on_revocations(bytes, out_);
-        expected_.emplace_back(RevocationsRefused{model_.authority ? ListRefusal::malformed : ListRefusal::open_mesh});
+        GRAPEVINE_ASSERT(!gate_->take_record(bytes, wall(), wall(), out_), "a cut record is refused");
     }
 
     void set_policy() {
@@ -255,7 +233,7 @@ private:
         Policy policy = open_policy();
         ReferenceModel next = model_;
         next.authority.reset();
-        next.own_lost = next.ends_told = next.both = false;
+        next.own_lost = next.own_void = next.ends_told = next.both = false;
         if (how % 4 != 0) {
             const auto first = static_cast<std::uint8_t>(how % 4 == 1 ? 1 : 0);
             next.authority = first;
@@ -263,7 +241,7 @@ private:
             next.own.authority = next.both && how / 128 == 1 ? 1 - first : first;
             next.own.there = true;
             next.own.fields = ticket(1);
-            next.own.fields.serial = how / 4 % 16;
+            next.own.fields.signed_unix_ms += how / 4U % 16;
             next.own.fields.expires_unix_s = kStartS + 4U * byte();
             policy.authority = authority_of(first).id();
             if (next.both) policy.second_authority = authority_of(1 - first).id();
@@ -274,6 +252,7 @@ private:
         next.own.bytes = policy.own_ticket;
         if (keeps) {
             next.own_lost = model_.own_lost;
+            next.own_void = model_.own_void;
             next.ends_told = model_.ends_told;
         }
         const bool usable = keeps || !next.authority ||
@@ -291,8 +270,8 @@ private:
         model_ = std::move(next);
         if (model_.authority) {
             const std::uint64_t expires = model_.own.fields.expires_unix_s;
-            if (!keeps) model_.own_ends = expires - (expires - wall_s()) / 3;
-            std::erase_if(model_.lists, [&](const auto& list) { return !model_.trusts(list.first); });
+            if (!keeps) model_.own_ends = expires - (expires - kStartS) / 3;
+            std::erase_if(model_.removals, [&](const Removed& one) { return !model_.trusts(one.authority); });
         }
         if (!other) return;
         for (auto it = model_.held.begin(); it != model_.held.end();) {
@@ -338,14 +317,11 @@ private:
         for (const auto& [holder, held] : model_.held) {
             const Grant* grant = gate_->find(holder);
             GRAPEVINE_ASSERT(grant != nullptr && grant->use == holder.use, "the same");
-            GRAPEVINE_ASSERT(grant->expires_unix_s == held.expires && grant->serial == held.serial, "by one ticket");
+            GRAPEVINE_ASSERT(grant->expires_unix_s == held.expires, "by one ticket");
             expires = expires || held.expires;
         }
         GRAPEVINE_ASSERT(!expires || gate_->next_deadline(), "whatever expires has a deadline");
-        const auto* list = gate_->revocations();
-        const auto known = model_.lists.find(model_.authority.value_or(0));
-        GRAPEVINE_ASSERT((list != nullptr) == (model_.authority && known != model_.lists.end()), "both know a list");
-        GRAPEVINE_ASSERT(list == nullptr || list->value.list_version == known->second.version, "of one version");
+        GRAPEVINE_ASSERT(gate_->records().size() == model_.removals.size(), "both keep as many records");
     }
 
     const std::uint8_t* data_;

@@ -58,13 +58,13 @@ void Gatekeeper::review_own(Effects& out) {
 
 Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applicant& applicant, base::WallTime wall) {
     const Applicant at_home{applicant.id, Use::member, applicant.type, applicant.ticket};
-    const auto ticket = examine({peering.mesh, *peering.authority, nullptr, &records_}, at_home, wall, memo());
+    const auto ticket = examine({peering.mesh, *peering.authority, &records_}, at_home, wall, memo());
     if (!ticket) return ticket.error();
     const std::vector<std::string>& types = peering.visitors.types;
     if (!types.empty() && applicant.type != wire::kGatewayType && std::ranges::count(types, applicant.type) == 0)
         return Denial{Cause::wrong_type, "type '" + std::string(applicant.type) + "' of mesh '" + peering.mesh +
                                              "' may not visit mesh '" + policy_.mesh + "' (grapevine peer)"};
-    return Grant{Use::visitor, {}, ticket->value.expires_unix_s, ticket->value.serial};
+    return Grant{Use::visitor, {}, ticket->value.expires_unix_s};
 }
 
 tl::expected<wire::SignedTicket, Denial> Gatekeeper::examine_renewable(const base::EndpointId& node,

@@ -18,23 +18,22 @@ TEST(Gatekeeper, AnOpenMeshAdmitsEverybody) {
     Gatekeeper gate = keeper(open_policy());
     EXPECT_FALSE(gate.closed());
     EXPECT_EQ(ask(gate, 2, {}), Decision(Grant{}));
-    EXPECT_EQ(ask(gate, 3, Bytes(5000), Use::visitor), Decision(Grant{Use::visitor, {}, std::nullopt, std::nullopt}));
+    EXPECT_EQ(ask(gate, 3, Bytes(5000), Use::visitor), Decision(Grant{Use::visitor, {}, std::nullopt}));
     EXPECT_EQ(gate.holders().size(), 2U);
     EXPECT_FALSE(gate.next_deadline());
-    EXPECT_EQ(hear(gate, list_of(1, {2})), Effects{RevocationsRefused{ListRefusal::open_mesh}});
-    EXPECT_EQ(gate.revocations(), nullptr);
+    EXPECT_EQ(hear(gate, removal_of(2)), Effects{});
 }
 
 TEST(Gatekeeper, AClosedMeshAdmitsByTicket) {
     Gatekeeper gate = keeper();
     wire::AdmissionTicket typed = ticket(2);
     typed.types = {"broker", "gateway"};
-    const Grant grant{Use::member, {"broker", "gateway"}, kStartS + 3600, 2};
+    const Grant grant{Use::member, {"broker", "gateway"}, kStartS + 3600};
     EXPECT_EQ(ask(gate, 2, bytes_of(typed)), Decision(grant));
     ASSERT_NE(gate.find({id(2), Use::member}), nullptr);
     EXPECT_EQ(*gate.find({id(2), Use::member}), grant);
     EXPECT_EQ(ask(gate, 3, bytes_of(visitor_ticket(3)), Use::visitor),
-              Decision(Grant{Use::visitor, {}, kStartS + 3600, 103}));
+              Decision(Grant{Use::visitor, {}, kStartS + 3600}));
     EXPECT_EQ(gate.counters().granted, 2U);
     gate.release({id(2), Use::member});
     EXPECT_EQ(gate.find({id(2), Use::member}), nullptr);
@@ -55,7 +54,7 @@ TEST(Gatekeeper, EachDenialHasItsCause) {
     EXPECT_EQ(cause_of(gate, 2, {}), Cause::no_ticket);
     EXPECT_EQ(cause_of(gate, 2, Bytes{0x11, 1, 2}), Cause::malformed);
     EXPECT_EQ(cause_of(gate, 2, Bytes(wire::kAdmissionTicketMax + 1)), Cause::oversized);
-    EXPECT_EQ(cause_of(gate, 2, list_of(1, {})), Cause::unknown_kind);
+    EXPECT_EQ(cause_of(gate, 2, removal_of(2)), Cause::unknown_kind);
     EXPECT_EQ(cause_of(gate, 3, bytes_of(ticket(2))), Cause::other_node);
     EXPECT_EQ(cause_of(gate, 2, bytes_of(visitor_ticket(2))), Cause::wrong_use);
     EXPECT_EQ(cause_of(gate, 2, bytes_of(ticket(2), other_authority())), Cause::foreign_authority);
@@ -82,27 +81,27 @@ TEST(Gatekeeper, MessagesAreForTheOwnLog) {
     EXPECT_EQ(message_of(gate, 2, {}), who + " as member: no ticket");
     wire::AdmissionTicket changed = ticket(2);
     changed.mesh = "mesh2";
-    EXPECT_EQ(message_of(gate, 2, bytes_of(changed)), who + " as member: ticket 2: is for mesh 'mesh2', not 'mesh1'");
+    EXPECT_EQ(message_of(gate, 2, bytes_of(changed)), who + " as member: ticket is for mesh 'mesh2', not 'mesh1'");
     changed = ticket(2);
     changed.expires_unix_s = kStartS;
     EXPECT_EQ(message_of(gate, 2, bytes_of(changed), Use::visitor),
               who +
-                  " as visitor: ticket 2: expired 2027-01-15T08:00:00Z by this node's clock, which says "
+                  " as visitor: ticket expired 2027-01-15T08:00:00Z by this node's clock, which says "
                   "2027-01-15T08:00:00Z");
-    hear(gate, list_of(4, {2}));
-    EXPECT_EQ(message_of(gate, 2, bytes_of(ticket(2))), who + " as member: ticket 2: is revoked by list 4");
+    hear(gate, removal_of(2));
+    EXPECT_EQ(message_of(gate, 2, bytes_of(ticket(2))),
+              who + " as member: ticket is revoked: its node was removed by " + authority().id().short_hex());
     EXPECT_EQ(kDenialText, "not admitted");
 }
 
 // The checks come in the order of the contract: with several things wrong, the first one is the cause.
 TEST(Gatekeeper, TheFirstThingWrongIsTheCause) {
     Gatekeeper gate = keeper();
-    hear(gate, list_of(1, {9}));
+    hear(gate, removal_of(3));
     wire::AdmissionTicket wrong = ticket(2);
     wrong.mesh = "mesh2";
     wrong.use = Use::visitor;
     wrong.expires_unix_s = 1;
-    wrong.serial = 9;
     const auto cause = [&] { return cause_of(gate, 3, bytes_of(wrong, other_authority())); };
     EXPECT_EQ(cause(), Cause::other_mesh);
     wrong.mesh = "mesh1";
@@ -115,7 +114,7 @@ TEST(Gatekeeper, TheFirstThingWrongIsTheCause) {
     wrong.types = {};
     EXPECT_EQ(cause(), Cause::expired);
     wrong.expires_unix_s = kStartS + 1;
-    EXPECT_EQ(cause(), Cause::foreign_authority) << "our list revokes our tickets only";
+    EXPECT_EQ(cause(), Cause::foreign_authority) << "our record revokes our tickets only";
     EXPECT_EQ(cause_of(gate, 3, bytes_of(wrong)), Cause::revoked);
 }
 
@@ -162,7 +161,7 @@ TEST(Gatekeeper, ATicketIsVerifiedOnce) {
     EXPECT_TRUE(admits(sharing, 3, forged)) << "so the memo was asked";
     EXPECT_EQ(cause_of(sharing, 2, forged), Cause::other_node);
     EXPECT_EQ(cause_of(sharing, 3, forged, Use::member, "broker", 1h), Cause::expired);
-    hear(sharing, list_of(1, {3}));
+    hear(sharing, removal_of(3));
     EXPECT_EQ(cause_of(sharing, 3, forged), Cause::revoked);
 }
 
@@ -227,11 +226,10 @@ TEST(Gatekeeper, TheOwnTicketsEndIsSaidOnce) {
     EXPECT_EQ(wait(gate, 1h), Effects{OwnTicketLost{Cause::expired}});
     EXPECT_FALSE(gate.next_deadline());
     EXPECT_EQ(wait(gate, 2h), Effects{});
-    EXPECT_EQ(hear(gate, list_of(1, {1})), Effects{RevocationsChanged{list_of(1, {1})}});
     Gatekeeper revoked = keeper();
-    EXPECT_EQ(hear(revoked, list_of(1, {1})),
-              (Effects{RevocationsChanged{list_of(1, {1})}, OwnTicketLost{Cause::revoked}}));
-    EXPECT_EQ(hear(revoked, list_of(2, {1})), Effects{RevocationsChanged{list_of(2, {1})}});
+    EXPECT_EQ(hear(revoked, removal_of(1)), (Effects{RecordTaken{removal_of(1)}, OwnTicketLost{Cause::revoked}}));
+    const Bytes again = removal_of(1, authority(), "mesh1", 1s);
+    EXPECT_EQ(hear(revoked, again), Effects{RecordTaken{again}});
     EXPECT_EQ(wait(revoked, 1h), Effects{});
     EXPECT_FALSE(revoked.next_deadline());
 }
@@ -268,11 +266,11 @@ TEST(Gatekeeper, ADenialTakesNoGrantAwayAndANewerTicketTakesThePlace) {
     EXPECT_FALSE(admits(gate, 2, {}));
     ASSERT_NE(gate.find({id(2), Use::member}), nullptr);
     wire::AdmissionTicket renewed = ticket(2);
-    renewed.serial = 51;
+    ++renewed.signed_unix_ms;
     renewed.expires_unix_s = kStartS + 7200;
     EXPECT_TRUE(admits(gate, 2, bytes_of(renewed)));
-    EXPECT_EQ(hear(gate, list_of(1, {2})), Effects{RevocationsChanged{list_of(1, {2})}});
-    EXPECT_EQ(gate.find({id(2), Use::member})->serial, 51U);
+    EXPECT_EQ(hear(gate, removal_of(2)), Effects{RecordTaken{removal_of(2)}});
+    EXPECT_EQ(gate.find({id(2), Use::member})->expires_unix_s, kStartS + 7200);
 }
 
 TEST(Gatekeeper, TheTableNeverPassesItsLimitsAndDeadlinesLieAhead) {

@@ -41,9 +41,9 @@ inline std::string message_of(Gatekeeper& gate, std::uint8_t who, const Bytes& t
     const auto* denial = std::get_if<Denial>(&verdict);
     return denial == nullptr ? "" : denial->message;
 }
-inline Effects hear(Gatekeeper& gate, const Bytes& list) {
+inline Effects hear(Gatekeeper& gate, const Bytes& record) {
     Effects out;
-    gate.on_revocations(list, out);
+    (void)gate.take_record(record, wall(0s), wall(0s), out);
     return out;
 }
 inline Effects wait(Gatekeeper& gate, base::Duration since, base::WallTime wall_time) {

@@ -4,7 +4,7 @@
 
 #include "admission/authority.hpp"
 #include "admission/calendar.hpp"
-#include "wire/revoked_nodes.hpp"
+#include "wire/postcard.hpp"
 
 namespace grapevine::admission {
 
@@ -95,7 +95,7 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
     const bool is_ephemeral = std::max(state.terms.lifetime, application->lifetime) == wire::Lifetime::ephemeral;
     const std::uint64_t admitted = is_repeated ? before->second : std::max(wall.unix_ms, state.made_unix_ms);
     const auto ticket = issue(peer, {{state.terms.type}, state.terms.topics},
-                              {{}, admitted, wire::number_of(invitation.key), is_ephemeral}, wall);
+                              {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral}, wall);
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
     as_invited.issuance->admitted_unix_ms = state.made_unix_ms;
@@ -136,11 +136,27 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     if (node == key_.id() || (ticket != nullptr && ticket->is_issuers_own())) return refuse("it is an issuer");
     if (ticket != nullptr && !wire::check_within({ticket->types, {}}, limits().rights))
         return refuse("this issuer may not admit nodes of its type");
-    const std::uint64_t lapses = std::max(lapse_of_new(wall), ticket != nullptr ? lapses_unix_s(*ticket) : 0);
-    if (lapses + 2 * wire::kClockSkewMaxS > wire::record_expiry_max(limits()))
+    const std::uint64_t expires = std::max(lapse_of_new(wall) + 2 * wire::kClockSkewMaxS, removal_expiry(ticket, wall));
+    if (expires > wire::record_expiry_max(limits()) + wire::kHandSignedLifeMaxS)
         return refuse("its ticket outlasts this issuer's certificate");
-    const std::uint64_t until = std::max(wall.unix_ms, ticket != nullptr ? wire::admitted_unix_ms(*ticket) : 0);
-    return sign({limits().mesh, lapses + 2 * wire::kClockSkewMaxS, {}, wire::Removal{node, until}}, wall);
+    const std::uint64_t until = std::max(wall.unix_ms, ticket != nullptr ? ticket->admitted_unix_ms() : 0);
+    return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
+}
+
+std::optional<wire::SignedRecord> Issuer::supersede(const wire::SignedTicket& one, const wire::SignedTicket& other,
+                                                    const Records& records, base::WallTime wall) const {
+    const auto [older, newer] =
+        std::ranges::minmax(one.value, other.value, {}, &wire::AdmissionTicket::admitted_unix_ms);
+    if (older.admitted_unix_ms() == newer.admitted_unix_ms() || wire::check_within(older.rights(), newer.rights()))
+        return std::nullopt;
+    for (const wire::SignedTicket* ticket : {&one, &other})
+        if (ticket->authority != certificate_.authority || ticket->value.is_issuers_own() ||
+            records.voiding(ticket->authority, ticket->value) != nullptr)
+            return std::nullopt;
+    if (!wire::check_within({older.types, {}}, limits().rights)) return std::nullopt;
+    const wire::Removal removal{older.node, older.admitted_unix_ms(), true};
+    auto record = sign({limits().mesh, removal_expiry(&older, wall), {}, removal}, wall);
+    return record ? std::optional(std::move(*record)) : std::nullopt;
 }
 
 base::Result<wire::SignedRecord> Issuer::peer(wire::Peering peering, base::WallTime wall) const {

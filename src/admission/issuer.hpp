@@ -46,6 +46,11 @@ public:
     // The ticket has passed Gatekeeper::examine_renewable().
     [[nodiscard]] wire::TicketAnswer renew(wire::AdmissionTicket ticket, base::WallTime wall) const;
 
+    // Of two tickets of one node, revokes the older if it grants something that the newer does not. Nothing: there is
+    // no need, or this issuer may not.
+    [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::SignedTicket& one,
+                                                              const wire::SignedTicket& other, const Records& records,
+                                                              base::WallTime wall) const;
     // `ticket`: the node's newest one, or null. Errors: it is an issuer, or of a type that this one may not grant.
     [[nodiscard]] base::Result<wire::SignedRecord> remove(const base::EndpointId& node,
                                                           const wire::AdmissionTicket* ticket,

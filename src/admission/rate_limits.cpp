@@ -6,7 +6,7 @@ namespace grapevine::admission {
 
 std::string_view name(FrameClass frames) {
     static constexpr std::array<std::string_view, kFrameClasses> kNames{
-        "hello", "probe", "exchange", "signed_message", "revocations", "lookup", "watch", "doubtful"};
+        "hello", "probe", "exchange", "signed_message", "ticket", "lookup", "watch", "doubtful"};
     return frames < FrameClass::count_ ? kNames[static_cast<std::size_t>(frames)] : "unknown";
 }
 

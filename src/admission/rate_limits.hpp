@@ -33,10 +33,10 @@ enum class FrameClass : std::uint8_t {
     probe,           // Ping and echo.
     exchange,        // Turns of a directory exchange.
     signed_message,  // Of gossip, and of the backbone.
-    revocations,     // Each may cost a verification, and nobody needs to say one often.
+    ticket,          // Each may cost a verification, and nobody needs to say one often.
     lookup,          // Where somebody is.
     watch,           // A stream by which a whole directory is told.
-    doubtful,  // Signed messages of gossip that the directory has no use for.
+    doubtful,        // Signed messages of gossip that the directory has no use for.
     count_,
 };
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);
@@ -48,7 +48,7 @@ inline constexpr FrameLimits kFrameLimits{{
     {20, 64},      // probe
     {64, 256},     // exchange
     {1000, 4000},  // signed message
-    {1, 8},        // revocations
+    {1, 8},        // ticket
     {200, 1000},   // lookup: a gateway asks for its whole mesh
     {1, 4},        // watch
     {20, 1024},    // doubtful: a new link repeats the gossip of some seconds

@@ -6,7 +6,6 @@
 #include "admission/calendar.hpp"
 #include "base/blake3.hpp"
 #include "wire/postcard.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::admission {
 
@@ -29,7 +28,7 @@ const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
 
 bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
     if (record.mesh != ticket.mesh) return false;
-    if (wire::admitted_unix_ms(ticket) > std::get<wire::Removal>(record.content).admitted_until_unix_ms) return false;
+    if (ticket.admitted_unix_ms() > std::get<wire::Removal>(record.content).admitted_until_unix_ms) return false;
     if (!record.certificate) return true;
     return !ticket.is_issuers_own() && wire::check_within({ticket.types, {}}, record.certificate->value.rights);
 }

@@ -10,8 +10,8 @@
 //  3. Records that rest on a revoked issuer are dropped and refused. Its own tickets are void, and so are those
 //     that rest on it, unless the revocation keeps their node as it was admitted.
 //  4. Of the peerings with one mesh, the one that was changed last stays.
-//  5. A record is dropped when it expires. A removal expires when no ticket that it voids can be renewed any more, so
-//     the table follows the rate of removals and not their total.
+//  5. A record is dropped when it expires. A removal expires when no ticket that it voids can be valid or renewed any
+//     more, so the table follows the rate of removals and not their total.
 //
 // One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. Further ones are refused.
 

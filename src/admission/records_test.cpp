@@ -103,6 +103,12 @@ TEST(Records, AThiefGivesAKeptNodeNeitherOtherRightsNorMoreTime) {
     EXPECT_TRUE(is_void(records, stolen.admit(testing::id(1), "guest", 1s)));
 }
 
+TEST(Records, ARemovalOutlastsAHandSignedTicketThatNobodyHasSeen) {
+    Records records = records_with({TestIssuer(100).remove(testing::id(1))});
+    records.expire(testing::wall(std::chrono::seconds(wire::kHandSignedLifeMaxS)));
+    EXPECT_TRUE(is_void(records, testing::ticket(1)));
+}
+
 TEST(Records, AThiefCannotShortenWhatTheIssuerHadRemoved) {
     const TestIssuer stolen(100);
     const wire::SignedRecord honest = stolen.remove(testing::id(1));
@@ -119,13 +125,16 @@ TEST(Records, TheOrderOfArrivalDoesNotMatterAndWhatRestsOnAThiefGoes) {
         return *by.it().peer({"office", changed, testing::id(9), {}, {}}, testing::wall(0s));
     };
     const wire::SignedRecord before = stolen.remove(testing::id(3));
-    std::vector<wire::SignedRecord> all{honest.remove(testing::id(1)),
-                                        honest.remove(testing::id(1), 2s),
-                                        before,
-                                        stolen.remove(testing::id(2)),
-                                        *honest.it().prolonged(stolen.remove(testing::id(2)), testing::wall(48h)),
-                                        peering(honest, 1),
-                                        peering(honest, 2)};
+    wire::MeshRecord ending = stolen.remove(testing::id(2)).value;
+    ending.expires_unix_s = testing::kStartS + 86'400;
+    std::vector<wire::SignedRecord> all{
+        honest.remove(testing::id(1)),
+        honest.remove(testing::id(1), 2s),
+        before,
+        stolen.remove(testing::id(2)),
+        *honest.it().prolonged(*wire::sign_record(stolen.key, ending), testing::wall(48h)),
+        peering(honest, 1),
+        peering(honest, 2)};
     const auto revocation =
         revoke_issuer(testing::authority(), stolen.certificate.value, {}, {before.value}, testing::wall(0s));
     all.insert(all.end(), revocation->begin(), revocation->end());

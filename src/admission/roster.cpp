@@ -5,7 +5,6 @@
 #include "admission/calendar.hpp"
 #include "wire/addr_codec.hpp"
 #include "wire/mesh_record.hpp"
-#include "wire/revoked_nodes.hpp"
 #include "wire/strict_envelope.hpp"
 
 namespace grapevine::admission {
@@ -25,7 +24,7 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
 bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
     const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
     if (is_own(ticket) != is_own(than)) return is_own(ticket);
-    const auto rank = [](const auto& one) { return std::pair(wire::admitted_unix_ms(one), wire::signed_at(one)); };
+    const auto rank = [](const auto& one) { return std::pair(one.admitted_unix_ms(), one.signed_unix_ms); };
     return rank(ticket) >= rank(than);
 }
 

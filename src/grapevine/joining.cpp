@@ -11,7 +11,7 @@
 #include "io/files/directory_files.hpp"
 #include "io/files/files.hpp"
 #include "stack/services.hpp"
-#include "wire/revoked_nodes.hpp"
+#include "wire/postcard.hpp"
 
 namespace grapevine {
 
@@ -159,7 +159,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     const wire::Invitation& invitation = token.invitation.value;
     const auto kept = io::read_ticket_file(path / stack::kTicketFile);
     const bool is_this_token =
-        kept && kept->value.issuance && kept->value.issuance->invitation == wire::number_of(invitation.key);
+        kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
     const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
                               kept->value.types == std::vector{invitation.type};
     if (is_inhabited(path) && !is_this_token && !is_this_node) return join_fails(lives_there(path));

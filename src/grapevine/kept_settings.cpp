@@ -24,7 +24,7 @@ bool is_never_kept(SettingId id) {
 // A JSON string is a TOML string, too.
 std::string kept_item(SettingId id, const std::string& item) {
     std::error_code ignored;
-    const bool is_path = id == SettingId::ticket || id == SettingId::revocations || id == SettingId::relay_ca;
+    const bool is_path = id == SettingId::ticket || id == SettingId::relay_ca;
     return boost::json::serialize(
         boost::json::string_view(is_path ? std::filesystem::absolute(item, ignored).string() : item));
 }

@@ -157,10 +157,10 @@ Status Node::distrust(std::string_view authority) {
     return impl().touched(impl().stack().services()->admission.distrust(*id, impl().now()));
 }
 
-Status Node::revoke(std::string_view list) {
-    const auto parsed = wire::parse_revocations_text(list);
+Status Node::revoke(std::string_view record) {
+    const auto parsed = wire::parse_record_text(record);
     if (!parsed) return tl::unexpected(lift(parsed.error()));
-    return impl().touched(io::take_revocations(impl().host(), mesh_of(impl()).mesh(), *parsed));
+    return impl().touched(impl().stack().services()->records.publish(parsed->envelope, impl().now()));
 }
 
 Result<MessageId> Node::send(std::string_view name, std::span<const std::uint8_t> payload,

@@ -181,9 +181,6 @@ constexpr std::array<Setting, kSettingCount> kTable{{
     {SettingId::ticket, "--ticket", Arity::many, "FILE",
      "admission to a closed mesh, the own one or one to visit, from grapevine mesh admit", "", "MESH_TICKET", "ticket",
      check_given},
-    {SettingId::revocations, "--revocations", Arity::one, "FILE",
-     "the closed mesh's list of revocations, from grapevine mesh revoke", "", "MESH_REVOCATIONS", "revocations",
-     check_given},
     {SettingId::advertise, "--advertise", Arity::many, "ADDR",
      "tell others this address, IP or IP:PORT, in place of this machine's own", "", "MESH_ADVERTISE", "advertise",
      check_by<parse_advertised>},
@@ -426,11 +423,6 @@ base::Status Settings::read_admission(NodeOptions& options) const {
         const auto ticket = io::read_ticket_file(file);
         if (!ticket) return tl::unexpected(blame(SettingId::ticket, ticket.error()));
         options.tickets.push_back(wire::admission_text(*ticket));
-    }
-    if (!at(SettingId::revocations).items.empty()) {
-        const auto list = io::read_revocations_file(at(SettingId::revocations).text());
-        if (!list) return tl::unexpected(blame(SettingId::revocations, list.error()));
-        options.revocations = wire::revocations_text(*list);
     }
     return {};
 }

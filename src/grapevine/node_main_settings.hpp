@@ -46,7 +46,6 @@ enum class SettingId : std::uint8_t {
     fabric_seeds,
     authority,
     ticket,
-    revocations,
     advertise,
     relays,
     relay_ca,
@@ -70,7 +69,7 @@ enum class SettingId : std::uint8_t {
     join_timeout,
     ephemeral
 };
-inline constexpr std::size_t kSettingCount = 40;
+inline constexpr std::size_t kSettingCount = 39;
 
 struct Setting {
     SettingId id;

@@ -168,7 +168,6 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{{"--authority", "abc"}, {}, "--authority: "},
         BadValue{{"--ticket", ""}, {}, "--ticket: must not be empty"},
         BadValue{{}, {{"MESH_AUTHORITY", "abc"}}, "--authority: "},
-        BadValue{{"--revocations", ""}, {}, "--revocations: must not be empty"},
         BadValue{{"--log", "loud"}, {}, "--log: 'loud': no level; there are off, error, warn, info, debug, trace"},
         BadValue{{"--log", "info,gosip=debug"}, {}, "--log: 'gosip': no target; there are node, peer, gossip"},
         BadValue{{}, {{"MESH_LOG", "debug,"}}, "--log: '': no level"},
@@ -191,9 +190,6 @@ TEST(Settings, FilesThatSettingsNameAreReadAndBlamed) {
     words.insert(words.end(), {"--ticket", "/nonexistent/t"});
     EXPECT_EQ(error(words).code, base::ErrorCode::not_found);
     EXPECT_TRUE(error(words).message.starts_with("--ticket: ticket file '/nonexistent/t': ")) << error(words).message;
-    const auto listed = error(base, {{"MESH_REVOCATIONS", "/nonexistent/r"}});
-    EXPECT_TRUE(listed.message.starts_with("--revocations: revocations file '/nonexistent/r': "));
-    EXPECT_TRUE(listed.message.ends_with("(from environment MESH_REVOCATIONS)"));
 }
 
 TEST(Settings, TheLogIsALevelOrAFilter) {

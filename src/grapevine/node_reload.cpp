@@ -14,23 +14,19 @@ namespace {
 using cli::SettingId;
 
 constexpr const char* kSite = "node.reload";
-constexpr SettingId kAtOnce[] = {
-    SettingId::log,    SettingId::log_format, SettingId::ticket,         SettingId::revocations,
-    SettingId::expose, SettingId::allow,      SettingId::proxy_protocol, SettingId::forward};
+constexpr SettingId kAtOnce[] = {SettingId::log,   SettingId::log_format,     SettingId::ticket, SettingId::expose,
+                                 SettingId::allow, SettingId::proxy_protocol, SettingId::forward};
 
 bool is_file(const std::string& path) {
     std::error_code error;
     return std::filesystem::is_regular_file(path, error);
 }
 
-// Of the tickets and lists, a file that is none that can be read again.
+// A ticket file that cannot be read again, such as a pipe. Empty: there is none.
 std::string find_unreadable(const cli::Settings& settings) {
-    for (const SettingId id : {SettingId::ticket, SettingId::revocations}) {
-        const auto& files = settings.at(id).items;
-        const auto found = std::find_if_not(files.begin(), files.end(), is_file);
-        if (found != files.end()) return *found;
-    }
-    return {};
+    const auto& files = settings.at(SettingId::ticket).items;
+    const auto found = std::ranges::find_if_not(files, is_file);
+    return found == files.end() ? std::string() : *found;
 }
 
 // True if it counts now.
@@ -69,8 +65,7 @@ void NodeReload::run(Node& node, io::Log& log) {
     log.write(io::LogLevel::info, kSite, "settings read again");
     name_the_rest(*fresh, log);
     if (!unreadable.empty()) {
-        log.write(io::LogLevel::warn, kSite,
-                  "'%s': is no file that can be read again; the tickets and revocations before still count",
+        log.write(io::LogLevel::warn, kSite, "'%s': is no file that can be read again; the tickets before still count",
                   base::printable(unreadable).c_str());
         return;
     }
@@ -94,9 +89,6 @@ void NodeReload::take_admission(const NodeOptions& fresh, Node& node, io::Log& l
         const bool is_new = std::find(known.begin(), known.end(), ticket) == known.end();
         if (is_new && log_outcome(log, "--ticket", node.admit(ticket))) known.push_back(ticket);
     }
-    const bool is_new_list = !fresh.revocations.empty() && fresh.revocations != options_.revocations;
-    if (is_new_list && log_outcome(log, "--revocations", node.revoke(fresh.revocations)))
-        options_.revocations = fresh.revocations;
 }
 
 }  // namespace grapevine

@@ -2,7 +2,7 @@
 
 // Reloads a node's settings on SIGHUP, from the same flags, environment and files.
 //
-//  1. The log's filter and format, admission tickets, the revocation list and forwarding take effect at once.
+//  1. The log's filter and format, admission tickets and forwarding take effect at once.
 //  2. Other changed settings are named in the log, and take effect at the next start.
 //  3. If the new settings are invalid, nothing changes.
 //  4. Pipes are not read again, because their writer is gone and the loop must not block.

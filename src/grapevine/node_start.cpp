@@ -261,8 +261,7 @@ base::Status NodeStart::publish() {
 }
 
 stack::AdmissionSettings NodeStart::admission_settings() const {
-    return {options_.mesh,    options_.type,       options_.authority, options_.second_authority,
-            options_.tickets, options_.revocations};
+    return {options_.mesh, options_.type, options_.authority, options_.second_authority, options_.tickets};
 }
 
 base::Status NodeStart::load_state(io::HostConfig& config) {

@@ -49,8 +49,7 @@ struct AdmissionConfig {
     std::optional<base::EndpointId> authority{};  // Absent: the mesh is open.
     // While the mesh changes its authority: the tickets of this one count as well.
     std::optional<base::EndpointId> second_authority{};
-    base::Bytes ticket{};                    // The own one, as signed; of a closed mesh only.
-    std::vector<base::Bytes> revocations{};  // Lists that are known at the start; of each authority the newest counts.
+    base::Bytes ticket{};                         // The own one, as signed; of a closed mesh only.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
     // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.

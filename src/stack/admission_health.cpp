@@ -46,8 +46,7 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
         case AdmissionEvent::certificate_ends:
         case AdmissionEvent::not_kept: on_issuer_news(news); break;
         case AdmissionEvent::refused:
-            // One member may have a wrong clock, or an old list: while others are neighbours, it is no issue of this
-            // node.
+            // One member may have a wrong clock, so this is no issue of this node while it has neighbours.
             if (stack_.neighbors(now_).empty() && board_.find(HealthCode::expelled) == nullptr &&
                 !may_read_why_soon(news))
                 board_.raise(HealthCode::not_admitted, "", refusal_text(news), now_);

@@ -4,7 +4,6 @@
 
 #include "stack/admission_testing.hpp"
 #include "stack/services.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -14,7 +13,7 @@ using testing::authority;
 using testing::ClosedCluster;
 using testing::foreign_authority;
 using testing::kWallStartS;
-using testing::list_of;
+using testing::removal_of;
 using testing::signed_by;
 using testing::ticket_for;
 
@@ -108,7 +107,7 @@ TEST(ClosedMesh, RevocationPutsAMemberOutEverywhereAtOnce) {
     const auto all = cluster.add_members(8);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
     const base::EndpointId out = cluster.stack(5).id();
-    cluster.stack(0).services()->admission.take_revocations(list_of(1, {{6, kWallStartS + 86'400}}), cluster.now());
+    EXPECT_TRUE(cluster.stack(0).services()->records.publish(removal_of(out, 6), cluster.now()));
     cluster.settle(0);
     const auto gone = [&] {
         for (const std::size_t i : all)
@@ -122,24 +121,19 @@ TEST(ClosedMesh, RevocationPutsAMemberOutEverywhereAtOnce) {
     std::vector<std::size_t> rest = all;
     std::erase(rest, 5U);
     EXPECT_TRUE(cluster.converged(rest));
-    for (const std::size_t i : rest) {
-        EXPECT_EQ(cluster.counter(i, "admission.lists_accepted"), 1U);
-        const auto& events = cluster.member(i).events;
-        EXPECT_TRUE(std::any_of(events.begin(), events.end(), [](const Event& event) {
-            return std::holds_alternative<RevocationsLearned>(event);
-        })) << "to be kept";
-    }
+    for (const std::size_t i : rest)
+        EXPECT_EQ(cluster.counter(i, "admission.records"), 1U);
 }
 
 TEST(ClosedMesh, ANewcomerLearnsWhoIsRevokedWithItsFirstSession) {
     ClosedCluster cluster(5);
     const auto all = cluster.add_members(3);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
-    cluster.stack(0).services()->admission.take_revocations(list_of(3, {{99, kWallStartS + 86'400}}), cluster.now());
+    EXPECT_TRUE(cluster.stack(0).services()->records.publish(removal_of({{99}}, 99), cluster.now()));
     cluster.settle(0);
     cluster.run_for(1s);
     const std::size_t late = cluster.add_member("broker", {2});
-    EXPECT_TRUE(cluster.run_until([&] { return cluster.counter(late, "admission.lists_accepted") == 1; }, 5s));
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.counter(late, "admission.records") == 1; }, 5s));
 }
 
 TEST(ClosedMesh, ATicketThatExpiresEndsItsHoldersStay) {
@@ -211,17 +205,14 @@ TEST(ClosedMesh, ARevokedNodeIsOutWithAllItsTicketsUntilItIsAdmittedAnew) {
     cluster.settle(3);
     cluster.run_for(5s);
     ASSERT_TRUE(cluster.converged(all));
-    const std::uint64_t second = testing::wall_of(cluster.now()).unix_ms / 1000;
-    cluster.stack(0).services()->admission.take_revocations(list_of(1, {wire::revoked_node(out, second)}),
-                                                            cluster.now());
+    EXPECT_TRUE(cluster.stack(0).services()->records.publish(removal_of(out, 51), cluster.now()));
     cluster.settle(0);
     const std::vector<std::size_t> rest{0, 1, 2, 4};
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(rest); }, 1s));
     cluster.run_for(30s);
     EXPECT_TRUE(cluster.converged(rest)) << "it stays out";
     EXPECT_TRUE(cluster.was_told(3, AdmissionEvent::own_revoked, "revoked")) << "and knows it";
-    wire::AdmissionTicket anew = ticket_for(out, 0);
-    anew.serial = wire::dated_serial(anew, second + 30);
+    wire::AdmissionTicket anew = ticket_for(out, 52);
     ASSERT_TRUE(
         cluster.stack(3).services()->admission.take_ticket(wire::sign_ticket(authority(), anew), cluster.now()));
     cluster.settle(3);
@@ -241,7 +232,7 @@ TEST(ClosedMesh, ANodeThatIsAdmittedAnewComesBackOverALinkThatWasKept) {
     }
     cluster.run_for(3s);
     const base::EndpointId out = cluster.stack(1).id();
-    cluster.stack(0).services()->admission.take_revocations(list_of(1, {{2, kWallStartS + 86'400}}), cluster.now());
+    EXPECT_TRUE(cluster.stack(0).services()->records.publish(removal_of(out, 2), cluster.now()));
     cluster.settle(0);
     cluster.run_for(3s);
     ASSERT_EQ(cluster.stack(0).node().directory(cluster.now()).size(), 1U);

@@ -12,7 +12,7 @@
 
 #include "base/ed25519.hpp"
 #include "stack/cluster_testing.hpp"
-#include "wire/admission.hpp"
+#include "wire/mesh_record.hpp"
 
 namespace grapevine::stack::testing {
 
@@ -32,21 +32,23 @@ inline const base::SecretKey& foreign_authority() {
     return kKey;
 }
 
-// A member's ticket of "mesh1" for any type, good for a day.
+// A member's ticket of "mesh1" for any type, good for a day. One with a higher serial was signed later.
 inline wire::AdmissionTicket ticket_for(const base::EndpointId& node, std::uint64_t serial) {
     wire::AdmissionTicket ticket;
     ticket.mesh = "mesh1";
     ticket.node = node;
     ticket.expires_unix_s = kWallStartS + 86'400;
-    ticket.serial = serial;
+    ticket.signed_unix_ms = kWallStartS * 1000 + serial;
     return ticket;
 }
 inline base::Bytes signed_by(const base::SecretKey& key, wire::AdmissionTicket ticket) {
     return wire::sign_ticket(key, std::move(ticket)).envelope;
 }
-inline base::Bytes list_of(std::uint64_t version, std::vector<wire::RevokedTicket> revoked) {
-    return wire::sign_revocations(authority(), {wire::kAdmissionVersion, "mesh1", version, std::move(revoked)})
-        .envelope;
+// Of its tickets up to this serial.
+inline base::Bytes removal_of(const base::EndpointId& node, std::uint64_t serial, const std::string& mesh = "mesh1",
+                              const base::SecretKey& by = authority()) {
+    return wire::sign_record(by, {mesh, wire::kExpiryMax, {}, wire::Removal{node, kWallStartS * 1000 + serial}})
+        ->envelope;
 }
 
 // Makes "mesh1" closed for this node, which shows `ticket`.

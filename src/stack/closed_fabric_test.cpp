@@ -109,10 +109,8 @@ TEST_F(ClosedFabric, ItsMembersReachAnOpenMeshAndEachOther) {
 
 TEST_F(ClosedFabric, ARevokedVisitorIsPutOut) {
     ASSERT_EQ(send(1, "mesh2.broker"), Ending::acknowledged);
-    const base::Bytes list =
-        wire::sign_revocations(authority(), {wire::kAdmissionVersion, "mesh2", 1, {{100, kWallStartS + 86'400}}})
-            .envelope;
-    cluster_.stack(3).services()->admission.take_revocations(list, cluster_.now());
+    const base::Bytes removal = testing::removal_of(cluster_.stack(1).id(), 100, "mesh2");
+    EXPECT_TRUE(cluster_.stack(3).services()->records.publish(removal, cluster_.now()));
     cluster_.settle(3);
     cluster_.run_for(1s);
     handled_.clear();

@@ -37,7 +37,7 @@ protected:
         turn.signed_messages = {digest_of(insider_, 10, insider_ticket_)};
         send(insider_, session, kBidi, wire::encode(turn), true);
         EXPECT_EQ(victim_.node().directory(now_).size(), 2U) << "the insider is in";
-        victim_.services()->admission.take_revocations(list_of(1, {{66, kWallStartS + 86'400}}), now_);
+        EXPECT_TRUE(victim_.services()->records.publish(removal_of(outsider_.key.id(), 0), now_));
     }
 
     wire::AdmissionTicket own() const { return ticket_for(outsider_.key.id(), 3); }
@@ -53,7 +53,7 @@ protected:
         auto elsewhere = own();
         elsewhere.mesh = "mesh2";
         auto revoked = own();
-        revoked.serial = 66;
+        revoked.signed_unix_ms = kWallStartS * 1000;
         base::Bytes altered = signed_by(authority(), own());
         altered.back() ^= 1U;
         base::Bytes cut = signed_by(authority(), own());
@@ -81,7 +81,7 @@ protected:
                 wire::encode(wire::Echo{base::to_bytes("echo")}),
                 wire::encode(turn),
                 wire::encode(wants),
-                wire::encode(wire::Revocations{list_of(9, {{2, kWallStartS + 86'400}})}),
+                wire::encode(wire::AdmissionFrame{wire::encode_admission_message(wire::OfferRecords{})}),
                 wire::encode(wire::DeliveryFrame(deliver(1))),
                 wire::encode(wire::DeliveryFrame(wire::OpenStream{})),
                 wire::encode(wire::DeliveryFrame(wire::Window{8, 8})),
@@ -101,12 +101,17 @@ protected:
                 M{wire::ShuffleReply{{self}}},
                 M{wire::ForwardJoin{self, wire::Ttl{0}}},
                 B{gossip_of(digest)},
+                B{gossip_of(removal_of(insider_.key.id(), 2))},
                 B{wire::Graft{id, wire::Round{}}},
                 B{wire::Prune{}},
                 M{wire::Disconnect{true, false}}};
     }
 
     void expect_nothing_learnt() {
+        // For its revoked ticket it is shown the record, which names the mesh as that ticket does.
+        const base::Bytes removal = removal_of(outsider_.key.id(), 0);
+        while (const auto found = std::ranges::search(outsider_.heard, removal))
+            outsider_.heard.erase(found.begin(), found.end());
         EXPECT_FALSE(outsider_.heard_of(insider_.key.id().view())) << "an id";
         for (const std::string_view word : {"broker", "mesh1"})  // "gateway" is what it calls itself.
             EXPECT_FALSE(outsider_.heard_of(base::as_bytes(word))) << word;
@@ -185,7 +190,7 @@ TEST_F(Outsider, LearnsNothingInThousandsOfTries) {
     EXPECT_GT(counter("mesh.refused_outsider"), 50U);
     EXPECT_EQ(counter("mesh.pings_answered") + counter("mesh.echoes_answered"), 0U);
     EXPECT_EQ(counter("mesh.members_greeted"), 1U) << "the insider's";
-    EXPECT_EQ(counter("admission.lists_accepted"), 1U) << "a list is taken from the admitted only";
+    EXPECT_EQ(counter("admission.records"), 1U) << "a record is taken from the admitted only";
     // And the mesh goes on: the insider is served as before.
     const auto session = greet(insider_, insider_ticket_);
     send(insider_, session, kBidi, wire::encode(wire::Ping{7}), true);
@@ -235,7 +240,7 @@ TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
     send(outsider_, link, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
     EXPECT_EQ(counter("admission.strangers"), 1U) << "a visitor has no place in the topic";
     // It is put out like a member.
-    victim_.services()->admission.take_revocations(list_of(2, {{3, kWallStartS + 86'400}}), now_);
+    EXPECT_TRUE(victim_.services()->records.publish(removal_of(outsider_.key.id(), 3), now_));
     settle();
     EXPECT_EQ(counter("admission.visitors"), 0U);
     send(outsider_, session, kBidi, wire::encode(wire::Ping{8}), true);
@@ -268,16 +273,14 @@ TEST_F(Outsider, AMemberThatLiesAboutOthersIsRefusedAndCounted) {
         gossip_of(digest_of(outsider_, 51, {})),                          // Of somebody without a ticket,
         gossip_of(digest_of(outsider_, 52, insider_ticket_)),             // with the liar's own,
         gossip_of(digest_of(insider_, 10, insider_ticket_, "registry")),  // an old sequence,
-        gossip_of(list_of(1, {{1, kWallStartS + 86'400}})),               // another list of the same version,
-        gossip_of(wire::sign_revocations(foreign_authority(), {1, "mesh1", 7, {{1, kWallStartS + 86'400}}}).envelope)};
+        gossip_of(removal_of(victim_key_.id(), 1, "mesh1", foreign_authority()))};
     send(insider_, link, kUni, topic_stream(lies), false);
     EXPECT_EQ(counter("directory.refused.bad_signature"), 1U);
     EXPECT_EQ(counter("directory.refused.not_admitted"), 2U);
     EXPECT_EQ(counter("admission.denied.no_ticket"), 1U);
     EXPECT_EQ(counter("admission.denied.other_node"), 1U);
     EXPECT_EQ(counter("directory.refused.not_newer"), 1U);
-    EXPECT_EQ(counter("admission.list_refused.conflicting"), 1U);
-    EXPECT_EQ(counter("admission.list_refused.foreign_authority"), 1U);
+    EXPECT_EQ(counter("admission.records"), 1U) << "only the one from before";
     EXPECT_EQ(victim_.node().directory(now_).size(), 2U);
 }
 

@@ -49,7 +49,6 @@ using services::ByteStreamEvent;
 using services::ByteStreamRef;
 using services::DeliveryReport;
 using services::FabricReport;
-using services::RevocationsLearned;
 using services::StreamBytes;
 using services::StreamEnding;
 using services::StreamOver;
@@ -85,9 +84,9 @@ struct Left {};  // The graceful leave is over: everything that could be said wa
 using AppEvent = quic::Event;
 
 using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
-                           MeshNeighborChanged, TopicReceived, AdmissionNews, RevocationsLearned, TicketReplaced,
-                           AuthoritiesChanged, LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport,
-                           EventReport, WatchReport, ByteStreamEvent, AppEvent>;
+                           MeshNeighborChanged, TopicReceived, AdmissionNews, TicketReplaced, AuthoritiesChanged,
+                           LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport, EventReport, WatchReport,
+                           ByteStreamEvent, AppEvent>;
 
 // The report of this kind in an event, or null; const if the event is.
 template <typename T, typename Report = DeliveryReport, typename AnyEvent>

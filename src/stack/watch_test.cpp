@@ -336,10 +336,8 @@ TEST_F(ClosedWatch, AnOutsiderLearnsNoName) {
 TEST_F(ClosedWatch, ARevokedVisitorIsToldNoMore) {
     cluster_.watch(1, "mesh2");
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.equal(1, "mesh2", 3); }, 10s));
-    const base::Bytes list =
-        wire::sign_revocations(authority(), {wire::kAdmissionVersion, "mesh2", 1, {{100, kWallStartS + 86'400}}})
-            .envelope;
-    cluster_.stack(3).services()->admission.take_revocations(list, cluster_.now());
+    const base::Bytes removal = testing::removal_of(cluster_.stack(1).id(), 100, "mesh2");
+    EXPECT_TRUE(cluster_.stack(3).services()->records.publish(removal, cluster_.now()));
     cluster_.settle(3);
     ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(3, "watchers.live") == 0; }, 2s));
     const auto before = cluster_.counter(1, "watch.bytes");

@@ -90,8 +90,8 @@ TEST_F(WaysIn, AMemberGetsEverythingUntilItIsRevoked) {
     const base::EndpointId member = cluster_.stack(kMember).id();
     const base::Bytes ticket = cluster_.stack(kMember).services()->admission.view().ticket;
     EXPECT_TRUE(uses_relay(member, ticket));
-    cluster_.stack(kHost).services()->admission.take_revocations(
-        testing::list_of(1, {{member.bytes[0], testing::kWallStartS + 86'400}}), cluster_.now());
+    EXPECT_TRUE(cluster_.stack(kHost).services()->records.publish(testing::removal_of(member, member.bytes[0]),
+                                                                  cluster_.now()));
     pass(kHost);
     EXPECT_FALSE(cluster_.stack(kMember).connection_stats(connection_));
     EXPECT_EQ(uses_topic(kMember, kClosedTopic), std::pair(false, false));

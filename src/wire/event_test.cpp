@@ -247,14 +247,11 @@ TEST(HoldersPage, TheLargestFitsAReply) {
     EXPECT_EQ(*decode_holders_page(encode(page)), page);
 }
 
-TEST(TopicGrants, MakeATicketOfVersionTwoThatIsNoLargerThanOthers) {
-    AdmissionTicket ticket{kTopicGrantsVersion,         "mesh1", {}, AdmissionUse::member, {}, 1'800'000'000, 1,
-                           {{TopicRight::keep, "a/**"}}};
+TEST(TopicGrants, MustFitATicket) {
+    AdmissionTicket ticket{"mesh1", {}, AdmissionUse::member, {}, 1'800'000'000, 1, {{TopicRight::keep, "a/**"}}};
     EXPECT_EQ(open_ticket(sign_ticket(testing::key_of(1), ticket).envelope)->value, ticket);
     for (const char letter : {'b', 'c', 'd'})
         ticket.topics.push_back({TopicRight::keep, "b/" + std::string(200, letter)});
-    EXPECT_FALSE(check(ticket));
-    ticket.topics.clear();
     EXPECT_FALSE(check(ticket));
 }
 

@@ -225,7 +225,6 @@ MeshFrame any_mesh_frame(base::Rng& rng) {
         case 4: return Echo{any_bytes(rng, 2000)};
         case 5: return any_resolve(rng);
         case 6: return any_resolved(rng);
-        case 7: return Revocations{any_bytes(rng, kRevocationListMax)};
         case 8: return ObservedAddress{any_socket_addr(rng)};
         case 9:
             return PunchMe{any_id<base::EndpointId>(rng),
@@ -266,20 +265,8 @@ AdmissionTicket any_ticket(base::Rng& rng) {
     std::sort(ticket.types.begin(), ticket.types.end());
     ticket.types.erase(std::unique(ticket.types.begin(), ticket.types.end()), ticket.types.end());
     ticket.expires_unix_s = 1 + any_integer<std::uint64_t>(rng) % kExpiryMax;
-    ticket.serial = any_integer<std::uint64_t>(rng);
+    ticket.signed_unix_ms = any_integer<std::uint64_t>(rng) % kExpiryMax;
     return ticket;
-}
-
-RevocationList any_revocations(base::Rng& rng) {
-    RevocationList list;
-    list.mesh = any_name(rng);
-    list.list_version = std::max<std::uint64_t>(1, any_integer<std::uint64_t>(rng));
-    std::map<std::uint64_t, std::uint64_t> revoked;
-    for (std::size_t i = rng.index(kRevokedMax + 1); i > 0; --i)
-        revoked[any_integer<std::uint64_t>(rng)] = 1 + any_integer<std::uint64_t>(rng) % kExpiryMax;
-    for (const auto& [serial, expires] : revoked)
-        list.revoked.push_back({serial, expires});
-    return list;
 }
 
 Summary any_summary(base::Rng& rng) {

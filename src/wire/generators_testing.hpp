@@ -54,7 +54,6 @@ Claim any_claim(base::Rng& rng);
 MeshFrame any_mesh_frame(base::Rng& rng);
 DeliveryFrame any_delivery_frame(base::Rng& rng);
 AdmissionTicket any_ticket(base::Rng& rng);
-RevocationList any_revocations(base::Rng& rng);
 // As sign() would return it.
 Summary any_summary(base::Rng& rng);
 Resolve any_resolve(base::Rng& rng);

@@ -20,8 +20,7 @@ inline SignedCertificate sample_certificate(Rights rights = {{}, all_topics()}, 
 }
 
 inline AdmissionTicket sample_issued_ticket() {
-    return {kIssuedVersion,
-            "home",
+    return {"home",
             key_of(1).id(),
             AdmissionUse::member,
             {"db"},

@@ -13,7 +13,6 @@ namespace {
 enum class Tag : std::uint8_t {
     hello = 0x01,
     refused = 0x02,
-    revocations = 0x03,
     admission = 0x04,
     ping = 0x10,
     pong = 0x11,
@@ -31,9 +30,8 @@ enum RangeContent : std::uint8_t { kNothing = 0, kSummary = 1, kEntries = 2 };
 
 Tag tag_of(const MeshFrame& frame) {
     constexpr std::array<Tag, std::variant_size_v<MeshFrame>> kTags{
-        Tag::hello,    Tag::refused,   Tag::ping,     Tag::pong,        Tag::echo,
-        Tag::sync,     Tag::resolve,   Tag::resolved, Tag::revocations, Tag::observed,
-        Tag::punch_me, Tag::introduce, Tag::locate,   Tag::located,     Tag::admission};
+        Tag::hello,    Tag::refused,  Tag::ping,     Tag::pong,      Tag::echo,   Tag::sync,    Tag::resolve,
+        Tag::resolved, Tag::observed, Tag::punch_me, Tag::introduce, Tag::locate, Tag::located, Tag::admission};
     return kTags[frame.index()];
 }
 
@@ -47,7 +45,6 @@ std::optional<FrameRule> rule_of(std::uint8_t tag) {
         case Tag::sync: return FrameRule{"sync turn", kMeshFrameMax};
         case Tag::resolve: return FrameRule{"resolve", kMeshSmallFrameMax};
         case Tag::resolved: return FrameRule{"resolved", kMeshFrameMax};
-        case Tag::revocations: return FrameRule{"revocations", kMeshRevocationsMax};
         case Tag::admission: return FrameRule{"admission", kMeshFrameMax};
         case Tag::observed: return FrameRule{"observed address", kMeshSmallFrameMax};
         case Tag::punch_me: return FrameRule{"punch me", kMeshSmallFrameMax};
@@ -92,10 +89,6 @@ void write(Writer& out, const Pong& pong) {
 }
 void write(Writer& out, const Echo& echo) {
     out.bytes(echo.payload);
-}
-
-void write(Writer& out, const Revocations& revocations) {
-    out.bytes(revocations.envelope);
 }
 
 void write(Writer& out, const ObservedAddress& observed) {
@@ -239,11 +232,6 @@ std::vector<KnownEntry> read_entries(Reader& in, const base::EndpointId& from, s
     return entries;
 }
 
-Revocations read_revocations_frame(Reader& in) {
-    const base::ByteView envelope = in.bytes("list", kRevocationListMax);
-    return Revocations{base::Bytes(envelope.begin(), envelope.end())};
-}
-
 std::vector<base::SocketAddr> read_addresses(Reader& in) {
     const std::size_t count = in.count("addresses", kPunchAddrsMax);
     std::vector<base::SocketAddr> addresses;
@@ -332,7 +320,6 @@ MeshFrame read_frame(Tag tag, Reader& in) {
         case Tag::echo: return read_echo(in);
         case Tag::resolve: return read_resolve(in);
         case Tag::resolved: return read_resolved(in);
-        case Tag::revocations: return read_revocations_frame(in);
         case Tag::admission: return AdmissionFrame{copy_of(in.bytes("message", kAdmissionMessageMax))};
         case Tag::observed: return ObservedAddress{read_socket_addr(in)};
         case Tag::punch_me: return read_punch_me(in);

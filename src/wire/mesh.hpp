@@ -10,7 +10,7 @@
 //   Refused            code u8, text, optionally a detail (bytes)
 //   Ping               nonce u64, context
 //   Pong               nonce u64, context, times
-//   Echo, Revocations  bytes
+//   Echo               bytes
 //   AdmissionFrame     bytes
 //   SyncTurn           lists of ranges, wanted ids, signed messages and tombstones (id, sequence); context
 //   Resolve, Resolved  see resolve.hpp
@@ -51,7 +51,6 @@ namespace grapevine::wire {
 inline constexpr std::string_view kMeshAlpn = "grapevine/mesh/1";
 inline constexpr std::size_t kMeshFrameMax = 64U * 1024U;  // Bytes of one payload.
 inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The same for those that have no limit of their own.
-inline constexpr std::size_t kMeshRevocationsMax = kRevocationListMax + 64;  // With room for fields to come.
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
@@ -124,12 +123,6 @@ struct SyncTurn {  // Tag 0x20.
     friend bool operator==(const SyncTurn&, const SyncTurn&) = default;
 };
 
-// The list of a closed mesh (wire/admission.hpp), said once on a new session; nothing answers it.
-struct Revocations {       // Tag 0x03.
-    base::Bytes envelope;  // Unexamined, at most kRevocationListMax.
-    friend bool operator==(const Revocations&, const Revocations&) = default;
-};
-
 struct AdmissionFrame {   // Tag 0x04.
     base::Bytes message;  // Unexamined, at most kAdmissionMessageMax (admission_messages.hpp).
     friend bool operator==(const AdmissionFrame&, const AdmissionFrame&) = default;
@@ -184,8 +177,8 @@ struct Located {                              // Tag 0x17.
 // Of a Ping that no user has asked for: it only makes two nodes exchange their hellos.
 inline constexpr std::uint64_t kGreetingNonce = 0;
 
-using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, Revocations,
-                               ObservedAddress, PunchMe, Introduce, Locate, Located, AdmissionFrame>;
+using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, ObservedAddress, PunchMe,
+                               Introduce, Locate, Located, AdmissionFrame>;
 
 // A caller keeps to the limits above. The lists of a SyncTurn at their limits together may pass kMeshFrameMax, which
 // the peer refuses: whoever fills one keeps payload_size() within it.

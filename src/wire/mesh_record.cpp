@@ -3,9 +3,9 @@
 #include <functional>
 
 #include "base/blake3.hpp"
+#include "base/encoding.hpp"
 #include "wire/addr_codec.hpp"
 #include "wire/gossip.hpp"
-#include "wire/revoked_nodes.hpp"
 #include "wire/strict_envelope.hpp"
 
 namespace grapevine::wire {
@@ -13,10 +13,12 @@ namespace grapevine::wire {
 namespace {
 
 static_assert(kMeshRecordMax == kGossipContentMax);
+constexpr std::string_view kRecordPrefix = "record";
 
 void write_content(Writer& out, const Removal& removal) {
     out.raw(removal.node.view());
     out.varint(removal.admitted_until_unix_ms);
+    out.boolean(removal.is_replacement);
 }
 
 void write_content(Writer& out, const IssuerRevocation& revocation) {
@@ -75,7 +77,10 @@ MeshRecord read_record_fields(Reader& in) {
     record.expires_unix_s = in.u64("expiry");
     if (in.boolean("certificate")) record.certificate = read_certificate_field(in);
     switch (in.discriminant("content", 3)) {
-        case 0: record.content = Removal{in.id<base::EndpointId>("node"), in.u64("admitted until")}; break;
+        case 0:
+            record.content =
+                Removal{in.id<base::EndpointId>("node"), in.u64("admitted until"), in.boolean("replacement")};
+            break;
         case 1: record.content = read_issuer_revocation(in); break;
         default: record.content = read_peering(in); break;
     }
@@ -108,7 +113,8 @@ base::Status check_record_fields(const MeshRecord& record) {
     if (auto valid = check_expiry(record.expires_unix_s); !valid) return valid;
     if (const auto& certificate = record.certificate) {
         if (certificate->value.mesh != record.mesh) return base::invalid("certificate: is for another mesh");
-        if (record.expires_unix_s > record_expiry_max(certificate->value))
+        const std::uint64_t longer = std::holds_alternative<Removal>(record.content) ? kHandSignedLifeMaxS : 0;
+        if (record.expires_unix_s > record_expiry_max(certificate->value) + longer)
             return base::invalid("expiry: is later than its issuer's certificate allows");
     }
     return std::visit([&](const auto& content) { return check_content(record, content); }, record.content);
@@ -123,7 +129,7 @@ constexpr StrictFormat<MeshRecord> kRecordFormat{"record",           "grapevine 
 KeptNode kept_as(const AdmissionTicket& ticket) {
     Writer out;
     write(out, ticket.rights());
-    out.varint(admitted_unix_ms(ticket));
+    out.varint(ticket.admitted_unix_ms());
     out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);
     KeptNode kept{ticket.node};
     base::blake3_xof(out.take(), kept.admission);
@@ -164,6 +170,19 @@ base::Result<SignedRecord> read_record(base::ByteView envelope) {
 bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo) {
     const auto& certificate = record.value.certificate;
     return (!certificate || signature_holds(*certificate, memo)) && kRecordFormat.holds(record.envelope, memo);
+}
+
+std::string record_text(const SignedRecord& record) {
+    return std::string(kRecordPrefix) + base::base32_encode(record.envelope);
+}
+
+base::Result<SignedRecord> parse_record_text(std::string_view text) {
+    text = base::trimmed(text);
+    if (!text.starts_with(kRecordPrefix)) return base::invalid("record: must begin with 'record'");
+    if (text.size() > 2 * kMeshRecordMax) return base::invalid("record: is too long");
+    const auto bytes = base::base32_decode(text.substr(kRecordPrefix.size()));
+    auto record = bytes ? read_record(*bytes) : base::invalid("record: " + bytes.error().message);
+    return !record || signature_holds(*record) ? record : base::invalid("record: its signature is false");
 }
 
 void write(Writer& out, const std::vector<EndpointAddr>& nodes) {

@@ -9,7 +9,8 @@
 //
 // Rules
 //  1. Only the authority revokes an issuer.
-//  2. An issuer's record expires by record_expiry_max(), so an expired certificate soon gives no power at all.
+//  2. An issuer's record expires by record_expiry_max(), and a removal kHandSignedLifeMaxS later. After that, an
+//     expired certificate gives no power.
 //  3. Only an issuer that may grant every type signs a peering, and only for topics that it may grant.
 
 #include <array>
@@ -35,6 +36,7 @@ inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
 struct Removal {
     base::EndpointId node;
     std::uint64_t admitted_until_unix_ms = 0;
+    bool is_replacement = false;  // The node stays, with a later ticket.
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
@@ -89,6 +91,10 @@ base::Result<SignedRecord> sign_record(const base::SecretKey& key, MeshRecord re
 base::Result<SignedRecord> read_record(base::ByteView envelope);
 // Its own, and that of its certificate.
 [[nodiscard]] bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo = nullptr);
+
+// As text: "record" and the envelope in base32. Parsing checks the signatures.
+std::string record_text(const SignedRecord& record);
+base::Result<SignedRecord> parse_record_text(std::string_view text);
 
 class Writer;
 // An id and at most kDigestAddrsMax addresses each.

@@ -68,7 +68,6 @@ std::vector<Vector> all_vectors() {
         {"resolve", Resolve{"mesh2.broker", 2}, "21 0e 0c 6d657368322e62726f6b6572 02"},
         {"resolved", Resolved{ResolveCode::found, {{300, hex("aabbcc")}}, "one"},
          "22 0c 00 01 ac02 03 aabbcc 03 6f6e65"},
-        {"revocations", Revocations{hex("aabb")}, "03 03 02 aabb"},
     };
 }
 
@@ -121,15 +120,6 @@ TEST(Mesh, BytesOfEveryFrameArePinned) {
         EXPECT_EQ(drain(reader), std::vector<MeshFrame>{vector.frame}) << vector.name;
         EXPECT_TRUE(reader.at_boundary());
     }
-}
-
-TEST(Mesh, TheLongestListFitsAndALongerOneIsRefused) {
-    MeshFrameReader reader;
-    const Revocations longest{base::Bytes(kRevocationListMax, 7)};
-    reader.feed(encode(longest));
-    EXPECT_EQ(drain(reader), std::vector<MeshFrame>{longest});
-    reader.feed(encode(Revocations{base::Bytes(kRevocationListMax + 1, 7)}));
-    EXPECT_FALSE(reader.next());
 }
 
 TEST(Mesh, BytesOfTracedFramesArePinned) {

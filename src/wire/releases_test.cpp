@@ -150,20 +150,6 @@ Format tickets() {
             }};
 }
 
-Format revocations() {
-    return {1,
-            [](base::Rng& rng) {
-                RevocationList list = testing::any_revocations(rng);
-                list.revoked.resize(std::min<std::size_t>(list.revoked.size(), 8));
-                return std::pair(std::size_t{0}, sign_revocations(key_of(kSigner), std::move(list)).envelope);
-            },
-            [](base::ByteView bytes) -> Again {
-                const auto list = open_revocations(bytes);
-                if (!list) return refused(list.error());
-                return sign_revocations(key_of(kSigner), list->value).envelope;
-            }};
-}
-
 // A format of which there is one fixed value of each kind. `again` gives the bytes of what it reads.
 Format samples(std::vector<base::Bytes> all, std::function<Again(base::ByteView)> again) {
     return {all.size(),
@@ -236,7 +222,6 @@ const std::map<std::string, Format>& formats() {
         {"signed_message", signed_messages()},
         {"summary", summaries()},
         {"admission-ticket", tickets()},
-        {"revocation-list", revocations()},
         {"issued", signed_by_issuers()},
         {"admission-message", admission_messages()},
         {"topic-message", topic_messages()},

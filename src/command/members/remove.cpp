@@ -4,6 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "admission/authority.hpp"
 #include "admission/calendar.hpp"
 #include "admission/issuer.hpp"
 #include "base/durations.hpp"
@@ -14,7 +15,6 @@
 #include "command/mesh/mesh_options.hpp"
 #include "command/shared/json_rows.hpp"
 #include "command/shared/text.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -69,13 +69,9 @@ base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
 base::Result<RemovalPlan> plan_removal(const io::Authority& authority, const KnownMember& member) {
     const wire::AdmissionTicket& ticket = member.ticket;
     const base::WallTime wall = wall_now();
-    const std::uint64_t renewed =
-        ticket.issuance ? wall.unix_ms / 1000 + ticket.issuance->certificate.value.ticket_life_s : 0;
-    const std::uint64_t lapses =
-        admission::lapses_unix_s(ticket) - ticket.expires_unix_s + std::max(ticket.expires_unix_s, renewed);
-    const wire::Removal removal{ticket.node, std::max(wall.unix_ms, wire::admitted_unix_ms(ticket))};
-    auto record = wire::sign_record(
-        authority.key, {authority.mesh, std::min(wire::kExpiryMax, lapses + 2 * wire::kClockSkewMaxS), {}, removal});
+    const wire::Removal removal{ticket.node, std::max(wall.unix_ms, ticket.admitted_unix_ms())};
+    auto record =
+        wire::sign_record(authority.key, {authority.mesh, admission::removal_expiry(&ticket, wall), {}, removal});
     if (!record) return tl::unexpected(record.error());
     return RemovalPlan{{std::move(*record)}, {member.name}};
 }

@@ -32,17 +32,14 @@ int refuse(const std::string& message, cli::Exit exit) {
 // By the rules that the node will use, so that what does not hold is told with its own exit code.
 Holding judge_for(const wire::SignedTicket& ticket, const MeshNode& node, bool close) {
     const bool own = ticket.value.mesh == node.mesh;
-    if (!own) return judge_ticket(ticket, {ticket.value.mesh, ticket.authority, nullptr}, node.id, node.type);
+    if (!own) return judge_ticket(ticket, {ticket.value.mesh, ticket.authority}, node.id, node.type);
     if (ticket.value.use == wire::AdmissionUse::visitor) {
-        return {"wrong_use",
-                "ticket " + std::to_string(ticket.value.serial) + ": is a visitor's, and the node is in mesh '" +
-                    node.mesh + "' itself",
+        return {"wrong_use", "ticket is a visitor's, and the node is in mesh '" + node.mesh + "' itself",
                 cli::Exit::not_ready};
     }
     const bool counts = close || ticket.authority == node.trust.second;
     const base::EndpointId authority = counts ? ticket.authority : node.trust.authority.value_or(ticket.authority);
-    const wire::SignedRevocations* list = node.list_of(authority);
-    return judge_ticket(ticket, {node.mesh, authority, list != nullptr ? &list->value : nullptr}, node.id, node.type);
+    return judge_ticket(ticket, {node.mesh, authority}, node.id, node.type);
 }
 
 int give(const wire::SignedTicket& ticket, const MeshNode& node, const cli::Parsed& parsed) {
@@ -62,19 +59,16 @@ int give(const wire::SignedTicket& ticket, const MeshNode& node, const cli::Pars
                                       : node.name + ": ticket for " + ticket.value.mesh + ", until " + until + "\n");
 }
 
-// A list that is older than the node's is no error: it has reached the mesh already.
-int give(const wire::SignedRevocations& list, const MeshNode& node, const cli::Parsed& parsed) {
-    const auto told = tell_mesh_node(node.id.hex(), {{"op", "revoke"}, {"list", wire::revocations_text(list)}});
+int give(const wire::SignedRecord& record, const MeshNode& node, const cli::Parsed& parsed) {
+    if (admission::has_expired(record.value.expires_unix_s, wall_now()))
+        return refuse("record: expired " + admission::utc_text(record.value.expires_unix_s), cli::Exit::not_ready);
+    const auto told =
+        tell_mesh_node(node.id.hex(), {{"op", "record"}, {"record_base64", base::base64_encode(record.envelope)}});
     if (!told) return fail_query(told.error());
-    const wire::SignedRevocations* known = told->list_of(list.authority);
-    const std::string version = std::to_string(known != nullptr ? known->value.list_version : 0);
-    const bool newer = known != nullptr && known->value.list_version > list.value.list_version;
-    return print(parsed.has("--json") ? cli::json_line({{"node", cli::json_text(node.name)},
-                                                        {"kind", "revocations"},
-                                                        {"mesh", list.value.mesh},
-                                                        {"version", version}})
-                                      : node.name + ": list of revocations, version " + version +
-                                            (newer ? ", which is newer than this one\n" : "\n"));
+    return print(
+        parsed.has("--json")
+            ? cli::json_line({{"node", cli::json_text(node.name)}, {"kind", "record"}, {"mesh", record.value.mesh}})
+            : node.name + ": has the record, and passes it on to its mesh\n");
 }
 
 int run_give(const cli::Parsed& parsed) {
@@ -83,13 +77,13 @@ int run_give(const cli::Parsed& parsed) {
         if (!given) return cli::fail_with(given.error());
         if (std::holds_alternative<io::Authority>(*given)) {
             return cli::fail_usage("'" + base::printable(word) +
-                                   "' is an authority's secret, which no node may have; give a ticket or a list");
+                                   "' is an authority's secret, which no node may have; give a ticket or a record");
         }
         const auto node = ask_mesh_node(parsed.text("--to"));
         if (!node) return fail_query(node.error());
         const auto* ticket = std::get_if<wire::SignedTicket>(&*given);
         const int done = ticket != nullptr ? give(*ticket, *node, parsed)
-                                           : give(std::get<wire::SignedRevocations>(*given), *node, parsed);
+                                           : give(std::get<wire::SignedRecord>(*given), *node, parsed);
         if (done != 0) return done;
     }
     return 0;
@@ -116,29 +110,30 @@ int tell_trust(const cli::Parsed& parsed, object request) {
 Command mesh_give_command() {
     return {
         .name = "mesh give",
-        .arguments = {"TICKET|LIST...", 1, kGivenMax},
-        .summary = "give a running node a ticket or a list of revocations that was signed elsewhere",
+        .arguments = {"TICKET|RECORD...", 1, kGivenMax},
+        .summary = "give a running node a ticket or a record that was signed elsewhere",
         .details =
             "Takes texts and files, and stdin for '-'. The node uses a ticket at once, for its own mesh or for one to "
-            "visit, and tells a list to its whole mesh; both outlast a restart. No authority's secret is needed. What "
+            "visit, and tells a record to its whole mesh; both outlast a restart. No authority's secret is needed. "
+            "What "
             "does not hold is refused, and the node stays as it was.",
         .codes =
-            "0 given, 1 of another authority, 2 usage, cut off or altered, 3 does not hold now: expired, revoked, or "
-            "for another node or type, 4 no such file or node, 5 denied, 124 no answer",
+            "0 given, 1 a ticket of another authority, 2 usage, cut off, altered or revoked, 3 expired, or for another "
+            "node or type, 4 no such file or node, 5 denied, or a record of another authority, 124 no answer",
         .flags = {kToFlag,
                   {"--close", cli::Arity::none, "", "the node's mesh is closed by the ticket's authority from now on"},
-                  {"--json", cli::Arity::none, "", "one JSON object a ticket or list"}},
+                  {"--json", cli::Arity::none, "", "one JSON object for each argument"}},
         .run = run_give};
 }
 
 Command mesh_trust_command() {
     return {.name = "mesh trust",
             .arguments = {"AUTHORITY", 1, 1},
-            .summary = "have a running node admit by a second authority as well",
+            .summary = "make a running node accept the tickets of a second authority",
             .details =
                 "The first step of changing a mesh's authority: every node trusts the new one beside the old one. Then "
                 "every node is given a ticket of the new one, and then every node distrusts the old one. "
-                "docs/closed-meshes.md has the whole way. AUTHORITY is a public id, or a file of grapevine mesh "
+                "docs/authority.md has the steps. AUTHORITY is a public id, or a file of grapevine mesh "
                 "create.",
             .codes = kTrustCodes,
             .flags = {kToFlag, kJsonFlag},
@@ -148,7 +143,7 @@ Command mesh_trust_command() {
 Command mesh_distrust_command() {
     return {.name = "mesh distrust",
             .arguments = {"AUTHORITY", 1, 1},
-            .summary = "have a running node put out whom only this authority admits",
+            .summary = "make a running node stop accepting the tickets of an authority",
             .details =
                 "The last step of changing a mesh's authority. Refused while the node's own ticket is of this "
                 "authority, and, without --force, while other members show tickets of it.",

@@ -21,10 +21,6 @@ struct MeshNode {
     std::string type;
     base::EndpointId id;
     stack::Trust trust;
-    std::vector<wire::SignedRevocations> lists;
-
-    // Null: it knows none of this authority.
-    [[nodiscard]] const wire::SignedRevocations* list_of(const base::EndpointId& authority) const;
 };
 
 // The node that --to names.
@@ -36,8 +32,5 @@ base::Result<MeshNode> tell_mesh_node(const std::string& name, const boost::json
 inline base::Result<MeshNode> ask_mesh_node(const std::string& name) {
     return tell_mesh_node(name, {{"op", "admission"}});
 }
-
-// The id of a node that the running node `by` knows or knew: by its name, or by the beginning of its id.
-base::Result<base::EndpointId> id_known_to(const std::string& by, const std::string& name);
 
 }  // namespace grapevine::apps

@@ -1,4 +1,4 @@
-// `grapevine mesh show`: a ticket, a list of revocations or an authority, and whether it holds now.
+// `grapevine mesh show`: a ticket, a record or an authority, and whether it holds now.
 
 #include <algorithm>
 #include <optional>
@@ -16,7 +16,6 @@
 #include "command/mesh/signed_argument.hpp"
 #include "io/files/admission_files.hpp"
 #include "io/files/authority_file.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -28,7 +27,6 @@ constexpr cli::Exit kForeign = cli::Exit::failed;
 
 struct Against {
     std::optional<base::EndpointId> authority;
-    std::optional<wire::SignedRevocations> list;
     std::optional<base::EndpointId> id;
 };
 
@@ -44,11 +42,6 @@ base::Result<Against> against_of(const cli::Parsed& parsed) {
         if (!id) return tl::unexpected(id.error());
         against.id = *id;
     }
-    if (parsed.has("--list")) {
-        auto list = io::read_revocations_file(parsed.text("--list"));
-        if (!list) return tl::unexpected(list.error());
-        against.list = std::move(*list);
-    }
     return against;
 }
 
@@ -57,11 +50,7 @@ Holding standing_of(const wire::SignedTicket& ticket, const Against& against, co
     const std::string type = parsed.text("--type", ticket.value.types.empty() ? "any" : ticket.value.types.front());
     const std::string mesh = parsed.text("--mesh", ticket.value.mesh);
     const base::EndpointId authority = against.authority.value_or(ticket.authority);
-    if (against.list && against.list->authority != authority) {
-        return {"foreign_authority", "the list of revocations is of authority " + against.list->authority.short_hex(),
-                kForeign};
-    }
-    const admission::Rules rules{mesh, authority, against.list ? &against.list->value : nullptr};
+    const admission::Rules rules{mesh, authority};
     return judge_ticket(ticket, rules, against.id.value_or(ticket.value.node), type);
 }
 
@@ -79,8 +68,10 @@ Holding standing_of(const base::EndpointId& signer, const std::string& mesh, con
 
 Holding standing_of(const SignedArgument& shown, const Against& against, const cli::Parsed& parsed) {
     if (const auto* ticket = std::get_if<wire::SignedTicket>(&shown)) return standing_of(*ticket, against, parsed);
-    if (const auto* list = std::get_if<wire::SignedRevocations>(&shown))
-        return standing_of(list->authority, list->value.mesh, against, parsed);
+    if (const auto* record = std::get_if<wire::SignedRecord>(&shown))
+        return admission::has_expired(record->value.expires_unix_s, wall_now())
+                   ? Holding{"expired", "it has expired", kDoesNotHold}
+                   : standing_of(record->authority, record->value.mesh, against, parsed);
     const auto& authority = std::get<io::Authority>(shown);
     return standing_of(authority.key.id(), authority.mesh, against, parsed);
 }
@@ -95,27 +86,28 @@ object json_of(const wire::SignedTicket& ticket) {
         boost::json::value& patterns = out[wire::name(grant.right)];
         (patterns.is_array() ? patterns.get_array() : patterns.emplace_array()).emplace_back(grant.pattern);
     }
-    if (const auto at = wire::signed_at(ticket.value)) out["signed"] = admission::utc_text(*at);
+    out["signed"] = admission::utc_text(ticket.value.signed_unix_ms / 1000);
     out["expires"] = admission::utc_text(ticket.value.expires_unix_s);
-    out["serial"] = std::to_string(ticket.value.serial);
     out["authority"] = ticket.authority.hex();
     return out;
 }
 
-object json_of(const wire::SignedRevocations& list) {
-    boost::json::array revoked;
-    for (const wire::RevokedTicket& entry : list.value.revoked) {
-        const auto until = wire::signed_until(entry);
-        revoked.emplace_back(
-            until ? object{{"node", wire::node_digits(entry)}, {"signed_until", admission::utc_text(*until)}}
-                  : object{{"serial", std::to_string(entry.serial)},
-                           {"expires", admission::utc_text(entry.expires_unix_s)}});
+std::vector<admission::TextRow> rows_of(const wire::SignedRecord& record) {
+    std::vector<admission::TextRow> rows{{"mesh", record.value.mesh}};
+    if (const auto* removal = std::get_if<wire::Removal>(&record.value.content)) {
+        rows.push_back({"node", removal->node.hex()});
+        rows.push_back({"revokes", "its tickets up to " + admission::utc_text(removal->admitted_until_unix_ms / 1000)});
     }
-    return {{"kind", "revocations"},
-            {"mesh", list.value.mesh},
-            {"version", std::to_string(list.value.list_version)},
-            {"authority", list.authority.hex()},
-            {"revoked", std::move(revoked)}};
+    rows.push_back({"expires", admission::utc_text(record.value.expires_unix_s)});
+    rows.push_back({"authority", record.authority.hex()});
+    return rows;
+}
+
+object json_of(const wire::SignedRecord& record) {
+    object out{{"kind", "record"}};
+    for (const admission::TextRow& row : rows_of(record))
+        out[row.label] = row.value;
+    return out;
 }
 
 object json_of(const io::Authority& authority) {
@@ -134,7 +126,7 @@ std::string as_json(const SignedArgument& shown, const Holding& standing) {
 
 std::vector<admission::TextRow> rows_of(const SignedArgument& shown) {
     if (const auto* ticket = std::get_if<wire::SignedTicket>(&shown)) return admission::describe(*ticket, wall_now());
-    if (const auto* list = std::get_if<wire::SignedRevocations>(&shown)) return admission::describe(*list, wall_now());
+    if (const auto* record = std::get_if<wire::SignedRecord>(&shown)) return rows_of(*record);
     const auto& authority = std::get<io::Authority>(shown);
     return {{"mesh", authority.mesh}, {"authority", authority.key.id().hex()}};
 }
@@ -169,15 +161,15 @@ int run_mesh_show(const cli::Parsed& parsed) {
 Command mesh_show_command() {
     return {.name = "mesh show",
             .arguments = {"FILE|TICKET|-", 1, 1},
-            .summary = "show a ticket, list of revocations or authority, and whether it holds now",
+            .summary = "show a ticket, record or authority, and whether it holds now",
             .details =
                 "Judges by the rules of a node and the clock of this machine; what no flag says is taken from the "
-                "ticket. Of an authority only the public id is shown, never the secret. Works offline.",
+                "ticket. Of an authority only the public id is shown, never the secret. Works offline, so it does not "
+                "know whether a ticket was revoked.",
             .codes =
                 "0 holds, 1 of another authority, 2 cut off, altered or something else, 3 does not hold now, 4 no such "
                 "file, 5 denied: an authority file must have mode 0600",
             .flags = {{"--authority", cli::Arity::one, "ID", "the authority that must have signed it: id or file"},
-                      {"--list", cli::Arity::one, "FILE", "the mesh's list of revocations"},
                       {"--id", cli::Arity::one, "ID", "the node that must be admitted"},
                       {"--mesh", cli::Arity::one, "NAME", "the mesh that it must be for"},
                       {"--type", cli::Arity::one, "NAME", "the type that it must admit"},

@@ -92,17 +92,14 @@ int run_admit(const cli::Parsed& parsed) {
         if (const auto told = tell_mesh_node(parsed.text("--to"), request); !told) return fail_query(told.error());
     }
     if (parsed.has("--json")) {
-        // The serial is a text: numbers of JSON are exact up to 2^53 only.
         return print(cli::json_line({{"ticket", text},
                                      {"mesh", ticket->value.mesh},
                                      {"id", ticket->value.node.hex()},
-                                     {"serial", std::to_string(ticket->value.serial)},
                                      {"expires", admission::utc_text(ticket->value.expires_unix_s)}}));
     }
-    return parsed.has("--out") || parsed.has("--to")
-               ? print("serial " + std::to_string(ticket->value.serial) + ", until " +
-                       admission::utc_text(ticket->value.expires_unix_s) + "\n")
-               : print(text + "\n");
+    return parsed.has("--out") || parsed.has("--to") ? print("ticket for " + ticket->value.mesh + ", until " +
+                                                             admission::utc_text(ticket->value.expires_unix_s) + "\n")
+                                                     : print(text + "\n");
 }
 
 }  // namespace
@@ -141,7 +138,7 @@ Command mesh_admit_command() {
                   {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
                   {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
                   {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
-                  {"--for", cli::Arity::one, "TIME", "how long it holds: 90m, 12h, 30d, 52w"},
+                  {"--for", cli::Arity::one, "TIME", "how long it holds: 90m, 12h, 30d, 52w; at most two years"},
                   {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
                   {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},
                   {"--to", cli::Arity::one, "NODE",

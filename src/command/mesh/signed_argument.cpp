@@ -33,7 +33,7 @@ base::Result<Source> source_of(const std::string& word) {
                                  "' is a node's ticket of addresses; wanted is one of " +
                                  "admission, from grapevine mesh admit");
         }
-        const bool is_text = word.starts_with("admit") || word.starts_with("revoke");
+        const bool is_text = word.starts_with("admit") || word.starts_with("record");
         return is_text ? base::Result<Source>(Source{"", word, false})
                        : base::Result<Source>(base::fail(base::ErrorCode::not_found, subject + ": does not exist"));
     }
@@ -55,13 +55,13 @@ base::Result<SignedArgument> read_signed_argument(const std::string& word) {
     const auto source = source_of(word);
     if (!source) return tl::unexpected(source.error());
     if (source->text.starts_with("admit")) return parsed(*source, wire::parse_admission_text);
-    if (source->text.starts_with("revoke")) return parsed(*source, wire::parse_revocations_text);
+    if (source->text.starts_with("record")) return parsed(*source, wire::parse_record_text);
     if (source->is_file && source->text.starts_with("grapevine auth")) {
         auto authority = io::read_authority_file(word);
         return authority ? base::Result<SignedArgument>(std::move(*authority)) : tl::unexpected(authority.error());
     }
     return base::invalid(source->subject +
-                         (source->text.empty() ? ": is empty" : ": is no ticket, list of revocations or authority"));
+                         (source->text.empty() ? ": is empty" : ": is no ticket, record or authority"));
 }
 
 Holding judge_ticket(const wire::SignedTicket& ticket, const admission::Rules& rules, const base::EndpointId& node,

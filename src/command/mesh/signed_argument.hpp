@@ -1,6 +1,6 @@
 #pragma once
 
-// Reads and checks an admission ticket or a revocation list that is given on the command line, for `grapevine mesh
+// Reads and checks an admission ticket or a record that is given on the command line, for `grapevine mesh
 // show` and `give`.
 
 #include <string>
@@ -16,9 +16,9 @@
 
 namespace grapevine::apps {
 
-using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRevocations, io::Authority>;
+using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, io::Authority>;
 
-// The text of a ticket or a list, or a file that holds one; or an authority's file. "-" is stdin.
+// The text of a ticket or a record, or a file that holds one; or an authority's file. "-" is stdin.
 base::Result<SignedArgument> read_signed_argument(const std::string& word);
 
 // Whether it holds now, and if not, by which rule and with which exit code.

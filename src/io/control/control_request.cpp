@@ -98,10 +98,6 @@ ControlRequest decode_admit(RequestReader& in) {
     return request;
 }
 
-ControlRequest decode_revoke(RequestReader& in) {
-    return RevokeRequest{in.take("request: ", wire::parse_revocations_text(in.code("list")))};
-}
-
 ControlRequest decode_trust(RequestReader& in) {
     return TrustRequest{decode_authority(in)};
 }
@@ -157,7 +153,6 @@ constexpr auto kOperations = std::to_array<Operation>({{"ls", plain<LsRequest>},
                                                        {"why", named<WhyRequest>},
                                                        {"admission", plain<AdmissionRequest>},
                                                        {"admit", decode_admit},
-                                                       {"revoke", decode_revoke},
                                                        {"trust", decode_trust},
                                                        {"distrust", decode_distrust},
                                                        {"members", decoded_by<decode_members_request>},

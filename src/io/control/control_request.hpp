@@ -56,9 +56,6 @@ struct AdmitRequest {
     wire::SignedTicket ticket;
     std::optional<base::EndpointId> authority;
 };
-struct RevokeRequest {
-    wire::SignedRevocations list;
-};
 // Whose tickets count as well, while a mesh changes its authority; and whose do not any more.
 struct TrustRequest {
     base::EndpointId authority;
@@ -102,9 +99,9 @@ struct DialRequest {
 using ControlRequest =
     std::variant<LsRequest, StatusRequest, PingRequest, WatchRequest, StopRequest, LedgerRequest, LogLevelRequest,
                  DeliverRequest, PubRequest, SubRequest, TopicsRequest, PurgeRequest, ResolveRequest, CacheRequest,
-                 WhyRequest, AdmissionRequest, AdmitRequest, RevokeRequest, TrustRequest, DistrustRequest,
-                 ProduceRequest, HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest,
-                 DialRequest, DialledRequest, MemberRequest>;
+                 WhyRequest, AdmissionRequest, AdmitRequest, TrustRequest, DistrustRequest, ProduceRequest,
+                 HealthRequest, NetworkRequest, FaultRequest, ForwardingRequest, ConnectionsRequest, DialRequest,
+                 DialledRequest, MemberRequest>;
 
 // Whether the answer, or the end of a feed, may be long in coming, as it depends on other nodes or on time.
 bool waits_for_others(const ControlRequest& request);

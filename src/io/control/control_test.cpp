@@ -93,8 +93,6 @@ TEST(ControlRequest, RefusesEverythingElseByName) {
         {R"({"op":"reboot"})", "unknown op 'reboot'"},
         {R"({"op":"admit"})", "is empty"},
         {R"({"op":"admit","ticket":"revokeabc"})", "must begin with 'admit'"},
-        {R"({"op":"revoke","list":"admitabc"})", "must begin with 'revoke'"},
-        {R"({"op":"revoke","lists":""})", "unknown member 'lists'"},
         {R"({"op":"trust","authority":"ab"})", "'authority': "},
         {R"({"op":"trust","authority":"ab","force":true})", "unknown member 'force'"},
         {R"({"op":"distrust"})", "'authority': "},

@@ -11,7 +11,6 @@
 #include "stack/services.hpp"
 #include "wire/names.hpp"
 #include "wire/postcard.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::io {
 
@@ -91,10 +90,8 @@ MemberDesk::Answer MemberDesk::done(const base::Status& status, json::object ans
 
 bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
     const auto ticket = wire::read_ticket(member.ticket);
-    const wire::SignedRevocations* list = ticket ? gatekeeper_.revocations(ticket->authority) : nullptr;
     return !ticket || !gatekeeper_.trusts(ticket->authority) ||
-           gatekeeper_.records().voiding(ticket->authority, ticket->value) != nullptr ||
-           (list != nullptr && wire::revokes(list->value, ticket->value));
+           gatekeeper_.records().voiding(ticket->authority, ticket->value) != nullptr;
 }
 
 // An id, the beginning of one, a name (with a whole id also that of a forgotten node), or "mesh.type" if only one

@@ -76,7 +76,6 @@ void NodeControl::on_request(ClientId client, const ControlRequest& request) {
                    [&](const CacheRequest&) { server_->answer(client, encode_cache(host_)); },
                    [&](const WhyRequest& wanted) { server_->answer(client, encode_why(host_, wanted.name)); },
                    [&](const AdmitRequest& wanted) { admit(client, wanted); },
-                   [&](const RevokeRequest& wanted) { revoke(client, wanted); },
                    [&](const AdmissionRequest&) { server_->answer(client, encode_admission(host_)); },
                    [&](const TrustRequest& wanted) {
                        answer_admission(client,
@@ -183,11 +182,6 @@ void NodeControl::admit(ClientId client, const AdmitRequest& wanted) {
                                               : stack.services()->admission.take_ticket(wanted.ticket, host_.now()));
 }
 
-// A list that is older than the known one is no error: the answer shows which one counts.
-void NodeControl::revoke(ClientId client, const RevokeRequest& wanted) {
-    answer_admission(client, take_revocations(host_, record_.mesh, wanted.list));
-}
-
 // To put out whoever was not given another ticket yet is rarely what is meant.
 base::Status NodeControl::distrust(const DistrustRequest& wanted) {
     const std::vector<base::EndpointId> members = host_.stack().services()->admission.members_by(wanted.authority);
@@ -202,25 +196,6 @@ base::Status NodeControl::distrust(const DistrustRequest& wanted) {
                           (members.size() > kNamed ? ", ..." : "") + "; force it, or give them others first");
     }
     return host_.stack().services()->admission.distrust(wanted.authority, host_.now());
-}
-
-base::Status take_revocations(Host& host, std::string_view mesh, const wire::SignedRevocations& list) {
-    const auto refuse = [](const std::string& why) { return base::fail("list of revocations: " + why); };
-    const services::AdmissionView before = host.stack().services()->admission.view();
-    if (!before.authority) return refuse("this node's mesh is open");
-    if (list.authority != *before.authority && list.authority != before.second_authority)
-        return refuse("is of authority " + list.authority.short_hex() + ", not " + before.authority->short_hex());
-    if (list.value.mesh != mesh)
-        return refuse("is for mesh '" + list.value.mesh + "', not '" + std::string(mesh) + "'");
-    host.stack().services()->admission.take_revocations(list.envelope, host.now());
-    for (const base::Bytes& envelope : host.stack().services()->admission.view().lists) {
-        const auto known = wire::read_revocations(envelope);
-        if (!known || known->authority != list.authority) continue;
-        if (known->value.list_version > list.value.list_version || known->value == list.value) return {};
-        return refuse("the node knows another one of version " + std::to_string(list.value.list_version) +
-                      ": the authority's key has signed two; sign a higher one, with all that both revoke");
-    }
-    return refuse("was not taken");
 }
 
 void NodeControl::begin_fault(ClientId client, const FaultSpec& wanted) {

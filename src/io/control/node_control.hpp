@@ -30,10 +30,6 @@ public:
     virtual void stop_load(ClientId client) = 0;
 };
 
-// A list is refused that is not for this node's mesh, or not of an authority that it trusts, or that contradicts one it
-// knows. One that is older than the known one is no error.
-base::Status take_revocations(Host& host, std::string_view mesh, const wire::SignedRevocations& list);
-
 class NodeControl : public ControlHandler {
 public:
     // `host` and `loads` outlive this. `record` is what the node says about itself; `stop` asks the node's owner to
@@ -75,7 +71,6 @@ private:
     void answer_later(ClientId client, std::string line);
     void begin_fault(ClientId client, const FaultSpec& wanted);
     std::size_t end_faults(ClientId client);
-    void revoke(ClientId client, const RevokeRequest& wanted);
     void finish_delivery(const delivery::Finished& finished);
     void resolve(ClientId client, const ResolveRequest& wanted);
     void finish_resolution(const fabric::Done& done);

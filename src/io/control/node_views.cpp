@@ -266,14 +266,7 @@ std::string encode_admission(Host& host) {
     json::object answer;
     answer["ok"] = true;
     answer["closed"] = view.authority.has_value();
-    if (view.authority) {
-        answer["authority"] = view.authority->hex();
-        answer["revocations"] = std::to_string(host.stack().services()->admission.revocations_version());
-        json::array lists;
-        for (const base::Bytes& envelope : view.lists)
-            if (const auto list = wire::read_revocations(envelope)) lists.emplace_back(wire::revocations_text(*list));
-        answer["lists"] = std::move(lists);
-    }
+    if (view.authority) answer["authority"] = view.authority->hex();
     if (view.second_authority) answer["second_authority"] = view.second_authority->hex();
     if (const auto ticket = wire::read_ticket(view.ticket)) answer["ticket"] = wire::admission_text(*ticket);
     return json::serialize(answer);
@@ -332,9 +325,9 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
             [](const stack::PingDone&) { return false; }, [](const stack::TopicNeighborChanged&) { return false; },
             [](const stack::TopicReceived&) { return false; }, [](const stack::DeliveryReport&) { return false; },
             [&](const stack::FabricReport& report) { return fill_fabric(out, report); },
-            [](const stack::ByteStreamEvent&) { return false; }, [](const stack::RevocationsLearned&) { return false; },
-            [](const stack::TicketReplaced&) { return false; }, [](const stack::AuthoritiesChanged&) { return false; },
-            [](const stack::EventReport&) { return false; }, [](const stack::TopicFlow&) { return false; },
+            [](const stack::ByteStreamEvent&) { return false; }, [](const stack::TicketReplaced&) { return false; },
+            [](const stack::AuthoritiesChanged&) { return false; }, [](const stack::EventReport&) { return false; },
+            [](const stack::TopicFlow&) { return false; },
             [&](const stack::WatchReport& report) {
                 std::visit([&](const auto& seen) { fill(out, seen); }, report);
                 return true;

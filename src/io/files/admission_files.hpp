@@ -1,6 +1,6 @@
 #pragma once
 
-// Reads and writes admission tickets and revocation lists as files. Each is one line of text (wire/admission.hpp), and
+// Reads and writes admission tickets as files. Each is one line of text (wire/admission.hpp), and
 // is not secret. Errors begin with the file's name. A truncated or altered file is invalid.
 
 #include <filesystem>
@@ -12,10 +12,8 @@
 namespace grapevine::io {
 
 base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path);
-base::Result<wire::SignedRevocations> read_revocations_file(const std::filesystem::path& path);
 
 // The text and a newline, atomically; what was there is replaced.
 base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket);
-base::Status write_revocations_file(const std::filesystem::path& path, const wire::SignedRevocations& list);
 
 }  // namespace grapevine::io

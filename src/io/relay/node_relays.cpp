@@ -56,8 +56,7 @@ void NodeRelays::review_access() {
     const services::Admission& admission = stack_.services()->admission;
     const auto authority = admission.authority();
     const auto minute = authority ? runtime_.now().time_since_epoch() / std::chrono::minutes(1) : 0;
-    const decltype(judged_by_) by{
-        authority, admission.revocations_version() + admission.state().gatekeeper().records().version(), minute};
+    const decltype(judged_by_) by{authority, admission.state().gatekeeper().records().version(), minute};
     if (std::exchange(judged_by_, by) == by) return;
     relay::RelayAccess access;
     if (authority)

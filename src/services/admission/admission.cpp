@@ -102,13 +102,10 @@ void Admission::on_link_gone(const base::EndpointId& peer) {
     state_.release_unused(peer, entry_of(peer));
 }
 
-void Admission::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work& work) {
+void Admission::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     state_.session_began(peer.id, peer.standing);
     if (!state_.closed() || peer.standing != node::PeerRole::member) return;
     acquaint(peer.id);
-    for (const auto* list : state_.lists())
-        work.tell(node::BeginExchange{work.next_exchange(), peer.id, wire::Revocations{list->envelope}, node::Last::yes,
-                                      node::SessionChoice::existing});
 }
 
 void Admission::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
@@ -150,35 +147,6 @@ void Admission::on_introduced(const base::EndpointId& peer, const std::string& e
     overlay_.fail_joins(closed_topics(), peer, error);
 }
 
-std::optional<node::Terms> Admission::terms(const wire::MeshFrame& frame) const {
-    if (!std::holds_alternative<wire::Revocations>(frame)) return std::nullopt;
-    return node::Terms{admission::FrameClass::revocations};
-}
-
-void Admission::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
-                         node::Work& work) {
-    ++lists_received_;
-    work.tell(node::EndExchange{exchange});
-    const bool is_newcomer = directory_.sync_source(from.id) == directory::Source::bootstrap;
-    on_revocations(is_newcomer ? ListSource::newcomers_session : ListSource::session,
-                   std::get<wire::Revocations>(frame).envelope);
-}
-
-// A list that is new here is new to this part of the mesh, too, and said to it; unless it came from the topic, where it
-// is on its way, or to a newcomer, whom the mesh tells what it knows.
-void Admission::on_revocations(ListSource source, base::ByteView envelope) {
-    admission::Effects effects;
-    state_.on_revocations(envelope, effects);
-    const bool changed = std::any_of(effects.begin(), effects.end(), [](const admission::Effect& effect) {
-        return std::holds_alternative<admission::RevocationsChanged>(effect);
-    });
-    const base::Bytes list(envelope.begin(), envelope.end());
-    if (changed && (source == ListSource::session || source == ListSource::here))
-        overlay_.broadcast_on(overlay_.mesh_topic(), list);
-    tell_revoked(effects, list);
-    std::ranges::move(effects, std::back_inserter<admission::Effects>(wanted_));
-}
-
 base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional<base::WallTime> learned) {
     const base::WallTime wall = state_.wall(kernel_.now());
     admission::Effects effects;
@@ -192,7 +160,8 @@ base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional
 
 void Admission::on_removal(std::function<void(const base::EndpointId&)> listener) {
     on_record([listener = std::move(listener)](const wire::SignedRecord& record) {
-        if (const auto* removal = std::get_if<wire::Removal>(&record.value.content)) listener(removal->node);
+        const auto* removal = std::get_if<wire::Removal>(&record.value.content);
+        if (removal != nullptr && !removal->is_replacement) listener(removal->node);
     });
 }
 
@@ -225,11 +194,6 @@ void Admission::tell_revoked(const admission::Effects& effects, const base::Byte
 void Admission::carry_out(admission::Effects& effects) {
     for (auto& effect : effects)
         std::visit(Overloaded{
-                       [&](admission::RevocationsChanged& e) { report_(RevocationsLearned{std::move(e.envelope)}); },
-                       [&](const admission::RevocationsRefused& e) {
-                           on_denied(directory_.self(),
-                                     "list of revocations: " + std::string(admission::name(e.refusal)), kernel_.now());
-                       },
                        [&](const admission::Revoked& e) {
                            for (const auto& holder : e.holders)
                                put_out(holder, "its ticket is revoked");
@@ -392,16 +356,6 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
     return judgement;
 }
 
-void Admission::take_revocations(base::ByteView envelope, base::TimePoint now) {
-    const node::Kernel::Input input(kernel_, now);
-    on_revocations(ListSource::here, envelope);
-}
-
-std::uint64_t Admission::revocations_version() const {
-    const auto* list = state_.revocations();
-    return list == nullptr ? 0 : list->value.list_version;
-}
-
 base::Status Admission::set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
                                       base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
@@ -416,16 +370,10 @@ std::vector<base::EndpointId> Admission::members_by(const base::EndpointId& auth
 }
 
 void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
-    counters.push_back({"mesh.revocations_received", lists_received_});
     const auto& keeper = state_.gatekeeper().counters();
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
         const auto cause = static_cast<admission::Cause>(i);
         counters.push_back({"admission.denied." + std::string(admission::name(cause)), keeper.denied[i]});
-    }
-    for (std::size_t i = 0; i < admission::kListRefusals; ++i) {
-        const auto refusal = static_cast<admission::ListRefusal>(i);
-        counters.push_back(
-            {"admission.list_refused." + std::string(admission::name(refusal)), keeper.lists_refused[i]});
     }
     const auto& own = state_.counters();
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
@@ -434,7 +382,6 @@ void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
     }
     node::append(counters, "admission.",
                  {{"granted", keeper.granted},
-                  {"lists_accepted", keeper.lists_accepted},
                   {"revoked", keeper.revoked},
                   {"expired", keeper.expired},
                   {"withdrawn", keeper.withdrawn},

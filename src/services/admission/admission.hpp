@@ -1,7 +1,7 @@
 #pragma once
 
 // The admission service keeps a closed mesh closed. It checks hellos, digests and gossip for the kernel, spreads
-// revocation lists, and expels peers whose admission has ended. mesh_admission.hpp has the rules.
+// records, and expels peers whose admission has ended. mesh_admission.hpp has the rules.
 
 #include <functional>
 #include <map>
@@ -31,14 +31,10 @@ public:
     // To change the mesh's authority. Errors: an open mesh, a third authority; to distrust who signed the own ticket.
     base::Status trust(const base::EndpointId& authority, base::TimePoint now);
     base::Status distrust(const base::EndpointId& authority, base::TimePoint now);
-    // The list counts if it is newer than the known one.
-    void take_revocations(base::ByteView envelope, base::TimePoint now);
     // Somebody was turned away. Reported at a limited rate.
     void on_denied(const base::EndpointId& peer, std::string_view why, base::TimePoint now);
 
     [[nodiscard]] AdmissionView view() const { return state_.view(); }
-    // Of the list of the first authority; 0: none.
-    [[nodiscard]] std::uint64_t revocations_version() const;
     // The members that distrust() would put out.
     [[nodiscard]] std::vector<base::EndpointId> members_by(const base::EndpointId& authority) const;
     // What our hello to the peer shows; empty: nothing.
@@ -105,26 +101,20 @@ public:
     void learn_mesh(const base::EndpointId& peer, std::string_view mesh) override { state_.learn_mesh(peer, mesh); }
 
 private:
-    enum class ListSource : std::uint8_t { topic, newcomers_session, session, here };
     struct Denial {
         std::string why;
         base::TimePoint told;
     };
 
     // Service.
-    void on_start() override { state_.start(kernel_.now(), wanted_); }
+    void on_start() override { state_.start(kernel_.now()); }
     void on_deadline(base::Now now, node::Work&) override { state_.on_deadline(now, wanted_); }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return state_.next_deadline(); }
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
     void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
     void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
-    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
-    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
-                  node::Work& work) override;
     void on_directory_changed(const directory::Effects& changes) override;
-    [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override { return kind == wire::kRevocationListKind; }
-    void on_gossip(const broadcast::Deliver& message) override { on_revocations(ListSource::topic, message.content); }
 
     // Gate.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {
@@ -145,7 +135,6 @@ private:
     [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // That this node is in.
     void say_to_stranger(const base::EndpointId& to, const base::TopicId& topic, const wire::TopicMessage& message);
     void acquaint(const base::EndpointId& peer);
-    void on_revocations(ListSource source, base::ByteView envelope);
     void carry_out(admission::Effects& effects);
     base::Status set_policy(admission::Policy policy);
     void put_out(const admission::Holder& holder, std::string_view why);
@@ -169,7 +158,6 @@ private:
     SecondChance second_chance_;
     std::map<base::EndpointId, Denial> denials_;  // The last ones; at most kDenialsKept.
     base::TokenBucket denials_told_, refusals_told_;
-    std::uint64_t lists_received_ = 0;
 };
 
 }  // namespace grapevine::services

@@ -18,14 +18,9 @@ struct AdmissionView {
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
     std::optional<base::EndpointId> second_authority;
     base::Bytes ticket;                 // The own one, as signed.
-    std::vector<base::Bytes> lists;     // Of revocations, as signed: one an authority, the first authority's first.
     std::vector<base::Bytes> visits{};  // Tickets for other meshes.
 };
 
-// A closed mesh has a newer list of revocations: to be kept over a restart.
-struct RevocationsLearned {
-    base::Bytes envelope;
-};
 // This node has another ticket, for its own mesh or for one to visit: to be kept over a restart.
 struct TicketReplaced {
     base::Bytes envelope;
@@ -56,6 +51,6 @@ struct AdmissionNews {
     std::string action{};  // Of `decided`: "invite". The peer is then who decided.
 };
 
-using AdmissionReport = std::variant<RevocationsLearned, TicketReplaced, AuthoritiesChanged, AdmissionNews>;
+using AdmissionReport = std::variant<TicketReplaced, AuthoritiesChanged, AdmissionNews>;
 
 }  // namespace grapevine::services

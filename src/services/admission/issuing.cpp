@@ -169,7 +169,8 @@ void Issuing::on_record(const wire::SignedRecord& record) {
     if (record.value.mesh != config_.mesh) return;
     const base::EndpointId& by = wire::signer_of(record);
     std::visit(base::Overloaded{[&](const wire::Removal& removal) {
-                                    if (record.value.sponsors.empty()) audit("remove", by, name_of(removal.node));
+                                    if (record.value.sponsors.empty())
+                                        audit(removal.is_replacement ? "replace" : "remove", by, name_of(removal.node));
                                     if (roster_.find(removal.node) != nullptr) prolong(record);
                                 },
                                 [&](const wire::IssuerRevocation& revocation) {
@@ -251,7 +252,18 @@ void Issuing::note(const base::EndpointId& node) {
     const auto ticket = wire::read_ticket(shown);
     if (!ticket || ticket->value.node != node) return;
     ticket->value.is_issuers_own() ? void(present_issuers_.insert(node)) : void(present_issuers_.erase(node));
-    note(roster_.note(*ticket, digest.type, digest.addrs, wall()));
+    note(*ticket, digest.type, digest.addrs);
+}
+
+// A node whose rights were narrowed may have kept its former ticket.
+void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
+                   const std::vector<wire::TransportAddr>& addrs) {
+    const admission::RosterEntry* known = certificate_ ? roster_.find(ticket.value.node) : nullptr;
+    const auto other = wire::read_ticket(known != nullptr ? known->ticket : base::ByteView());
+    note(roster_.note(ticket, type, addrs, wall()));
+    const auto self = other ? issuer() : base::invalid("");
+    if (const auto record = self ? self->supersede(ticket, *other, gatekeeper().records(), wall()) : std::nullopt)
+        (void)exchange_.publish(record->envelope, kernel_.now());
 }
 
 void Issuing::note(admission::Roster::Change change) {

@@ -77,6 +77,7 @@ private:
     base::Status change_invitations(const base::EndpointId& key,
                                     const std::optional<admission::InvitationState>& before);
     void note(const base::EndpointId& node);
+    void note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs);
     void note(admission::Roster::Change change);
     void on_record(const wire::SignedRecord& record);
     void prolong(const wire::SignedRecord& record);

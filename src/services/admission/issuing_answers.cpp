@@ -36,7 +36,7 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     if (answer.verdict != Verdict::granted || found->second == *before) return answer;
     if (!change_invitations(key, before)) return {Verdict::failed, "the issuer cannot write to its data directory"};
     const auto ticket = wire::read_ticket(answer.evidence);
-    if (!ticket->value.issuance->is_ephemeral) note(roster_.note(*ticket, before->terms.type, {}, wall()));
+    if (!ticket->value.issuance->is_ephemeral) note(*ticket, before->terms.type, {});
     audit("join", key_.id(),
           config_.mesh + '.' + before->terms.type + '.' + peer.hex() + " with token " + key.short_hex());
     return answer;
@@ -59,7 +59,7 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
     // So that a removal outlasts this ticket, also if its node never shows it.
     const auto renewed = wire::read_ticket(answer.evidence);
     if (!renewed->value.issuance->is_ephemeral && !renewed->value.types.empty())
-        note(roster_.note(*renewed, renewed->value.types.front(), {}, wall()));
+        note(*renewed, renewed->value.types.front(), {});
     return answer;
 }
 
@@ -74,7 +74,7 @@ wire::TicketAnswer Issuing::with_issuers(wire::TicketAnswer answer) const {
 std::optional<node::Terms> Issuing::terms(const wire::MeshFrame& frame) const {
     const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
     if (own == nullptr || !wire::is_admission_message<wire::RenewTicket>(own->message)) return std::nullopt;
-    return node::Terms{admission::FrameClass::revocations, true};
+    return node::Terms{admission::FrameClass::ticket, true};
 }
 
 void Issuing::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,

@@ -42,10 +42,7 @@ MeshAdmission::MeshAdmission(const base::EndpointId& self, const node::MeshConfi
       wall_(config.admission.wall),
       started_wall_{config.started_unix_ms},
       gatekeeper_(make_gatekeeper(self, config)),
-      visits_(config.admission.visits.begin(), config.admission.visits.end()) {
-    for (const base::Bytes& list : config.admission.revocations)
-        gatekeeper_.on_revocations(list, first_);
-}
+      visits_(config.admission.visits.begin(), config.admission.visits.end()) {}
 
 // The first deadline, which has passed already, looks at the clock again.
 admission::Gatekeeper MeshAdmission::make_gatekeeper(const base::EndpointId& self, const node::MeshConfig& config) {
@@ -54,13 +51,6 @@ admission::Gatekeeper MeshAdmission::make_gatekeeper(const base::EndpointId& sel
     auto made = admission::Gatekeeper::make(self, policy_of(config), limits, {}, {config.started_unix_ms});
     if (made) return *std::move(made);
     return admission::Gatekeeper::make_without_ticket(self, policy_of(config), limits);
-}
-
-void MeshAdmission::start(base::TimePoint now, admission::Effects& out) {
-    started_ = now;
-    for (auto& effect : first_)
-        out.push_back(std::move(effect));
-    first_.clear();
 }
 
 base::WallTime MeshAdmission::wall(base::TimePoint now) const {
@@ -76,9 +66,6 @@ admission::Policy MeshAdmission::policy(std::optional<base::EndpointId> authorit
 AdmissionView MeshAdmission::view() const {
     const admission::Policy& policy = gatekeeper_.policy();
     AdmissionView view{policy.authority, policy.second_authority, policy.own_ticket, {}};
-    for (const auto& authority : {policy.authority, policy.second_authority})
-        if (const auto* list = authority ? gatekeeper_.revocations(*authority) : nullptr)
-            view.lists.push_back(list->envelope);
     for (const auto& [mesh, ticket] : visits_)
         view.visits.push_back(ticket);
     return view;
@@ -124,9 +111,7 @@ base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const st
         if (peering != nullptr ? peering->authority != ticket->authority
                                : mesh != mesh_ || !gatekeeper_.trusts(ticket->authority))
             continue;
-        const wire::SignedRevocations* list = gatekeeper_.revocations(ticket->authority);
-        const admission::Rules rules{mesh, ticket->authority, list != nullptr ? &list->value : nullptr,
-                                     &gatekeeper_.records()};
+        const admission::Rules rules{mesh, ticket->authority, &gatekeeper_.records()};
         const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes, mesh};
         const auto holds = admission::has_expired(admission::lapses_unix_s(ticket->value), wall(now))
                                ? admission::examine(rules, applicant, wall(now), others_)
@@ -208,8 +193,7 @@ std::optional<base::EndpointId> MeshAdmission::authority_of_visit(std::string_vi
 
 fabric::Admission MeshAdmission::judge_foreign(std::string_view mesh, const base::EndpointId& authority,
                                                const admission::Applicant& applicant) {
-    const wire::SignedRevocations* list = mesh == mesh_ ? gatekeeper_.revocations(authority) : nullptr;
-    const admission::Rules rules{mesh, authority, list != nullptr ? &list->value : nullptr, &gatekeeper_.records()};
+    const admission::Rules rules{mesh, authority, &gatekeeper_.records()};
     const auto ticket = admission::examine(rules, applicant, wall(now_), others_);
     if (!ticket) ++counters_.foreign_denied[static_cast<std::size_t>(ticket.error().cause)];
     return ticket ? fabric::Admission::admitted : fabric::Admission::refused;

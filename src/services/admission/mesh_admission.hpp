@@ -77,8 +77,7 @@ public:
     enum class Entry : std::uint8_t { present, absent };  // In the directory.
 
     MeshAdmission(const base::EndpointId& self, const node::MeshConfig& config);
-    // What the first lists of revocations had to say.
-    void start(base::TimePoint now, admission::Effects& out);
+    void start(base::TimePoint now) { started_ = now; }
 
     [[nodiscard]] bool closed() const { return gatekeeper_.closed(); }
     // What this node shows in its own mesh. Empty: nothing.
@@ -142,15 +141,12 @@ public:
     void release_unused(const base::EndpointId& peer, Entry entry);
 
     // The gatekeeper's inputs; its effects are the caller's to carry out.
-    void on_revocations(base::ByteView envelope, admission::Effects& out) { gatekeeper_.on_revocations(envelope, out); }
     base::Status set_policy(admission::Policy policy, base::TimePoint now, admission::Effects& out) {
         return gatekeeper_.set_policy(std::move(policy), now, wall(now), out);
     }
     void on_deadline(base::TimePoint now, admission::Effects& out) { gatekeeper_.on_deadline(now, wall(now), out); }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return gatekeeper_.next_deadline(); }
     // That of the first authority, null: none is known; and all that are said to a new acquaintance.
-    [[nodiscard]] const wire::SignedRevocations* revocations() const { return gatekeeper_.revocations(); }
-    [[nodiscard]] std::vector<const wire::SignedRevocations*> lists() const { return gatekeeper_.lists(); }
 
     [[nodiscard]] std::vector<base::EndpointId> acquaintances() const;
     [[nodiscard]] admission::Policy policy(std::optional<base::EndpointId> authority, base::Bytes ticket) const;
@@ -178,7 +174,6 @@ private:
     base::WallTime started_wall_;
     std::optional<base::TimePoint> started_;
     admission::Gatekeeper gatekeeper_;
-    admission::Effects first_;
     std::map<base::EndpointId, std::vector<Held>> held_;
     std::map<base::EndpointId, std::uint64_t> acquaintances_;  // By when they became it.
     std::map<std::uint64_t, base::EndpointId> by_age_;

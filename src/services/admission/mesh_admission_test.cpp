@@ -28,7 +28,7 @@ base::TimePoint at(base::Duration since_start) {
 }
 base::Bytes ticket(const base::EndpointId& node, wire::AdmissionUse use = wire::AdmissionUse::member,
                    const std::string& mesh = "mesh1") {
-    return wire::sign_ticket(key(200), {1, mesh, node, use, {}, kStartS + 3600, 1}).envelope;
+    return wire::sign_ticket(key(200), {mesh, node, use, {}, kStartS + 3600, kStartS * 1000}).envelope;
 }
 
 node::MeshConfig closed_config() {
@@ -142,8 +142,7 @@ TEST(MeshAdmission, AnUnusableTicketIsAnErrorBeforeAndNeverAnOpenDoor) {
 
 TEST(MeshAdmission, TheWallClockIsAskedOrDerived) {
     MeshAdmission derived(key(1).id(), closed_config());
-    admission::Effects out;
-    derived.start(at(0s), out);
+    derived.start(at(0s));
     EXPECT_EQ(derived.wall(at(5s)).unix_ms, kStartS * 1000 + 5000);
     node::MeshConfig config = closed_config();
     config.admission.wall = [](base::TimePoint) { return base::WallTime{(kStartS + 3600) * 1000}; };
@@ -151,20 +150,6 @@ TEST(MeshAdmission, TheWallClockIsAskedOrDerived) {
     EXPECT_EQ(late.greet(id(2), hello("mesh1", ticket(id(2))), node::Caller::them, at(0s)).standing,
               node::PeerRole::outsider);
     EXPECT_EQ(late.gatekeeper().counters()[admission::Cause::expired], 1U);
-}
-
-TEST(MeshAdmission, AListThatIsKnownAtTheStartCountsAndIsTold) {
-    node::MeshConfig config = closed_config();
-    config.admission.revocations = {wire::sign_revocations(key(200), {1, "mesh1", 2, {{1, kStartS + 3600}}}).envelope,
-                                    wire::sign_revocations(key(200), {1, "mesh1", 1, {}}).envelope};
-    MeshAdmission mesh(key(1).id(), config);
-    EXPECT_EQ(mesh.revocations()->value.list_version, 2U);
-    admission::Effects out;
-    mesh.start(at(0s), out);
-    const auto lost = std::find_if(out.begin(), out.end(), [](const admission::Effect& effect) {
-        return std::holds_alternative<admission::OwnTicketLost>(effect);
-    });
-    EXPECT_NE(lost, out.end()) << "its own serial is in it";
 }
 
 TEST(MeshAdmission, ATicketIsShownWhereItIsGood) {

@@ -14,14 +14,12 @@
 #include "services/admission/mesh_admission.hpp"
 #include "services/admission/store.hpp"
 #include "wire/digest.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::stack {
 
 namespace {
 
 constexpr std::size_t kStoredBytesMax = 64U << 20U;
-constexpr FileName kRevocationsFile{"revocations file", "revocations"};
 constexpr FileName kTrustFile{"trust file", "trust"};
 constexpr std::string_view kTicketKind = "ticket file";
 constexpr std::string_view kVisitPrefix = "visit-";  // Before the name of a mesh.
@@ -31,34 +29,6 @@ std::optional<T> kept_value(base::Result<T> value, const Warn& warn) {
     if (value) return std::move(*value);
     if (value.error().code != base::ErrorCode::not_found) warn(value.error().message + "; ignored");
     return std::nullopt;
-}
-
-// One line for each authority.
-base::Result<std::vector<wire::SignedRevocations>> read_kept_lists(const Files& files) {
-    const auto text = files.read(kRevocationsFile, kAuthoritiesMax * kAdmissionFileMax);
-    if (!text) return tl::unexpected(text.error());
-    std::vector<wire::SignedRevocations> lists;
-    for (std::string_view rest = *text; !rest.empty();) {
-        const std::string_view line = rest.substr(0, rest.find('\n'));
-        rest.remove_prefix(std::min(rest.size(), line.size() + 1));
-        auto list = wire::parse_revocations_text(line);
-        if (!list || lists.size() == kAuthoritiesMax)
-            return base::invalid(
-                files.subject(kRevocationsFile) + ": " +
-                (list ? "holds more than " + std::to_string(kAuthoritiesMax) + " lists" : list.error().message));
-        lists.push_back(std::move(*list));
-    }
-    return lists;
-}
-
-// A file that cannot be read is replaced: the node has reported it at its start.
-base::Status write_kept_list(Files& files, const wire::SignedRevocations& list) {
-    std::string text = wire::revocations_text(list) + "\n";
-    std::size_t count = 1;
-    for (const wire::SignedRevocations& other : read_kept_lists(files).value_or(std::vector<wire::SignedRevocations>{}))
-        if (other.authority != list.authority && count++ < kAuthoritiesMax)
-            text += wire::revocations_text(other) + "\n";
-    return files.write(kRevocationsFile, text, Survives::power_cut);
 }
 
 base::Result<KeptTrust> read_trust(const Files& files) {
@@ -91,21 +61,6 @@ base::Result<Configured> configured_tickets(const AdmissionSettings& settings) {
     return configured;
 }
 
-base::Status add_lists(const AdmissionSettings& settings, const Files* kept, const Warn& warn,
-                       node::AdmissionConfig& config) {
-    if (!settings.revocations.empty()) {
-        auto list = wire::parse_revocations_text(settings.revocations);
-        if (!list) return tl::unexpected(list.error());
-        config.revocations.push_back(std::move(list->envelope));
-    }
-    if (kept != nullptr) {
-        if (auto lists = kept_value(read_kept_lists(*kept), warn))
-            for (wire::SignedRevocations& list : *lists)
-                config.revocations.push_back(std::move(list.envelope));
-    }
-    return {};
-}
-
 Trust trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
     const auto told = kept != nullptr ? kept_value(read_trust(*kept), warn) : std::nullopt;
     return told && told->mesh == mesh && told->configured == configured ? told->now : configured;
@@ -114,30 +69,22 @@ Trust trust_now(const Trust& configured, const std::string& mesh, const Files* k
 // Compares what speaks for a ticket, in this order.
 class Preference {
 public:
-    Preference(std::string type, std::vector<base::Bytes> lists, base::WallTime wall)
-        : type_(std::move(type)), wall_(wall) {
-        for (const base::Bytes& list : lists)
-            if (auto read = wire::open_revocations(list)) lists_.push_back(std::move(*read));
-    }
+    Preference(std::string type, base::WallTime wall) : type_(std::move(type)), wall_(wall) {}
 
     bool operator()(const wire::SignedTicket& a, const wire::SignedTicket& b) { return rank(a) < rank(b); }
 
 private:
     std::tuple<bool, std::uint64_t, std::uint64_t> rank(const wire::SignedTicket& ticket) {
-        return {holds(ticket), wire::signed_at(ticket.value).value_or(0), ticket.value.expires_unix_s};
+        return {holds(ticket), ticket.value.admitted_unix_ms(), ticket.value.expires_unix_s};
     }
 
     bool holds(const wire::SignedTicket& ticket) {
         const admission::Applicant applicant{ticket.value.node, ticket.value.use, type_, ticket.envelope};
-        const admission::Rules rules{ticket.value.mesh, ticket.authority, nullptr};
-        const bool revoked = std::any_of(lists_.begin(), lists_.end(), [&](const wire::SignedRevocations& list) {
-            return list.authority == ticket.authority && wire::revokes(list.value, ticket.value);
-        });
-        return !revoked && admission::examine(rules, applicant, wall_, memo_);
+        const admission::Rules rules{ticket.value.mesh, ticket.authority};
+        return admission::examine(rules, applicant, wall_, memo_).has_value();
     }
 
     std::string type_;
-    std::vector<wire::SignedRevocations> lists_;
     base::WallTime wall_;
     base::VerificationMemo memo_{16};
 };
@@ -232,17 +179,12 @@ base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& se
     const auto configured = configured_trust(settings);
     if (!tickets || !configured) return tl::unexpected(tickets ? configured.error() : tickets.error());
     const Trust trust = trust_now(*configured, settings.mesh, kept, warn);
-    if (!trust.authority && (!tickets->own.empty() || !settings.revocations.empty())) {
-        return base::invalid("--ticket, --revocations: mesh '" + settings.mesh +
-                             "' is open; --authority says whose they are");
-    }
+    if (!trust.authority && !tickets->own.empty())
+        return base::invalid("--ticket: mesh '" + settings.mesh + "' is open; --authority says whose it is");
     config.authority = trust.authority;
     config.second_authority = trust.second;
-    if (trust.authority) {
-        if (const auto added = add_lists(settings, kept, warn, config); !added) return tl::unexpected(added.error());
-    }
     if (kept != nullptr) add_stores(*kept, warn, config);
-    Preference preference(settings.type, config.revocations, now);
+    Preference preference(settings.type, now);
     if (kept != nullptr) add_kept_visits(*kept, preference, warn, tickets->visits);
     for (auto& [mesh, ticket] : tickets->visits)
         config.visits.emplace(mesh, std::move(ticket.envelope));
@@ -254,10 +196,7 @@ base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& se
 }
 
 std::optional<base::Status> AdmissionKeeper::keep(const Event& event) {
-    if (const auto* learned = std::get_if<RevocationsLearned>(&event)) {
-        if (const auto list = wire::read_revocations(learned->envelope))
-            lists_.insert_or_assign(list->authority, *list);
-    } else if (const auto* replaced = std::get_if<TicketReplaced>(&event)) {
+    if (const auto* replaced = std::get_if<TicketReplaced>(&event)) {
         if (const auto ticket = wire::read_ticket(replaced->envelope))
             tickets_.insert_or_assign(
                 ticket->value.mesh == mesh_ ? kTicketFile : std::string(kVisitPrefix) + ticket->value.mesh, *ticket);
@@ -278,7 +217,6 @@ base::Status AdmissionKeeper::flush() {
     if (trust_ && succeeds(files_.write(kTrustFile, encode_trust({mesh_, configured_, *trust_}), Survives::power_cut)))
         trust_.reset();
     std::erase_if(tickets_, [&](const auto& one) { return succeeds(save_ticket(files_, one.second, one.first)); });
-    std::erase_if(lists_, [&](const auto& one) { return succeeds(write_kept_list(files_, one.second)); });
     return first;
 }
 

@@ -4,15 +4,14 @@
 //
 // Rules
 //  1. What the node receives while it runs is saved: its own admission ticket (`ticket`), those for meshes that it
-//     visits (`visit-MESH`), revocation lists (`revocations`), and the trusted authorities (`trust`).
+//     visits (`visit-MESH`), and the trusted authorities (`trust`).
 //  2. If there is both a configured and a saved ticket, the valid one is used. If both are valid, the one that was
 //     signed last wins, or else the one that expires later. A saved ticket for another mesh, authority or node is
 //     ignored.
-//  3. Among all revocation lists, the highest version of each authority wins.
-//  4. The saved authorities apply only while the configured ones are the same as when they were saved.
-//  5. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
+//  3. The saved authorities apply only while the configured ones are the same as when they were saved.
+//  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
-//  6. The values of services/admission/store.hpp are files of their names.
+//  5. The values of services/admission/store.hpp are files of their names.
 
 #include <map>
 #include <optional>
@@ -29,14 +28,13 @@
 namespace grapevine::stack {
 
 inline constexpr const char* kTicketFile = "ticket";
-inline constexpr std::size_t kAdmissionFileMax = 8192;  // Bytes: the longest list as text, and white space.
+inline constexpr std::size_t kAdmissionFileMax = 8192;  // Bytes: the longest record as text, and white space.
 
 // As the user has given them (include/grapevine/node.hpp).
 struct AdmissionSettings {
     std::string mesh, type;
     std::string authority{}, second_authority{};
     std::vector<std::string> tickets{};
-    std::string revocations{};
 };
 
 // What the former incarnation kept of a value of services/admission/store.hpp.
@@ -74,8 +72,7 @@ private:
     Trust configured_;
     // The newest of each that is not written yet.
     std::optional<Trust> trust_;
-    std::map<std::string, wire::SignedTicket> tickets_;          // By the name of the file.
-    std::map<base::EndpointId, wire::SignedRevocations> lists_;  // By authority.
+    std::map<std::string, wire::SignedTicket> tickets_;  // By the name of the file.
 };
 
 }  // namespace grapevine::stack

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "stack/state/trust_file.hpp"
-#include "wire/revoked_nodes.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -13,10 +12,7 @@ base::SecretKey numbered_key(std::uint8_t n) {
 }
 wire::SignedTicket ticket_until(std::uint64_t expires, const base::SecretKey& by = numbered_key(200),
                                 const std::string& mesh = "m") {
-    return wire::sign_ticket(by, {1, mesh, numbered_key(1).id(), wire::AdmissionUse::member, {}, expires, 1});
-}
-wire::SignedRevocations empty_list(std::uint64_t version) {
-    return wire::sign_revocations(numbered_key(200), {1, "m", version, {}});
+    return wire::sign_ticket(by, {mesh, numbered_key(1).id(), wire::AdmissionUse::member, {}, expires, 1});
 }
 
 struct Configured {
@@ -60,18 +56,9 @@ TEST(SavedAdmission, OfTwoTicketsTheOneThatExpiresLaterCounts) {
 TEST(SavedAdmission, WhatWasKeptAndIsBadIsIgnored) {
     Configured node;
     node.files.contents["ticket"] = "admitabc";
-    node.files.contents["revocations"] = "";
     const auto config = node.config();
     ASSERT_TRUE(config) << config.error().message;
     EXPECT_EQ(config->ticket, ticket_until(2'000'000'000).envelope);
-    EXPECT_TRUE(config->revocations.empty());
-}
-
-TEST(SavedAdmission, BothListsAreHandedOn) {
-    Configured node;
-    node.settings.revocations = wire::revocations_text(empty_list(1));
-    node.files.contents["revocations"] = wire::revocations_text(empty_list(2));
-    EXPECT_EQ(node.config()->revocations, (std::vector<base::Bytes>{empty_list(1).envelope, empty_list(2).envelope}));
 }
 
 TEST(SavedAdmission, TicketsForOtherMeshesAreForVisits) {
@@ -87,11 +74,8 @@ TEST(SavedAdmission, WhatIsConfiguredAndBadIsAnError) {
     node.settings.authority = "xyz";
     EXPECT_TRUE(node.error().starts_with("--authority: ")) << node.error();
     node.settings.authority.clear();
-    EXPECT_EQ(node.error(), "--ticket, --revocations: mesh 'm' is open; --authority says whose they are");
+    EXPECT_EQ(node.error(), "--ticket: mesh 'm' is open; --authority says whose it is");
     node.settings.authority = numbered_key(200).id().hex();
-    node.settings.revocations = "revoke";
-    EXPECT_NE(node.error(), "no error");
-    node.settings.revocations.clear();
     node.settings.tickets = {"admit"};
     EXPECT_NE(node.error(), "no error");
 }
@@ -100,16 +84,14 @@ TEST(SavedAdmission, WhatCameWhileItRanIsKept) {
     Configured node;
     AdmissionKeeper keeper{node.files, "m", *configured_trust(node.settings)};
     EXPECT_TRUE(keeper.keep(TicketReplaced{ticket_until(2'100'000'000).envelope}).value());
-    EXPECT_TRUE(keeper.keep(RevocationsLearned{empty_list(4).envelope}).value());
     EXPECT_EQ(read_saved_ticket(node.files)->envelope, ticket_until(2'100'000'000).envelope);
-    EXPECT_EQ(wire::parse_revocations_text(node.files.contents["revocations"])->envelope, empty_list(4).envelope);
 }
 
 // A ticket by this authority that says when it was signed.
 wire::SignedTicket dated(std::uint64_t signed_unix_s, std::uint64_t expires,
                          const base::SecretKey& by = numbered_key(200)) {
-    wire::AdmissionTicket made{1, "m", numbered_key(1).id(), wire::AdmissionUse::member, {}, expires, 0};
-    made.serial = wire::dated_serial(made, signed_unix_s);
+    wire::AdmissionTicket made{"m",     numbered_key(1).id(), wire::AdmissionUse::member, {},
+                               expires, signed_unix_s * 1000};
     return wire::sign_ticket(by, std::move(made));
 }
 
@@ -120,11 +102,6 @@ TEST(SavedAdmission, OfTicketsThatHoldTheOneSignedLastCounts) {
     EXPECT_EQ(node.config()->ticket, dated(1'790'000'000, 2'000'000'000).envelope);
     node.settings.tickets = {wire::admission_text(dated(1'790'000'000, 1'790'000'001))};
     EXPECT_EQ(node.config()->ticket, dated(1'780'000'000, 2'100'000'000).envelope) << "the other one has expired";
-    const auto revoked = wire::revoked_node(numbered_key(1).id(), 1'785'000'000);
-    node.settings.revocations =
-        wire::revocations_text(wire::sign_revocations(numbered_key(200), {1, "m", 1, {revoked}}));
-    node.settings.tickets = {wire::admission_text(dated(1'786'000'000, 2'000'000'000))};
-    EXPECT_EQ(node.config()->ticket, dated(1'786'000'000, 2'000'000'000).envelope) << "the kept one is revoked";
 }
 
 TEST(SavedAdmission, WhomItWasToldToTrustCountsUntilTheSettingsChange) {
@@ -155,15 +132,6 @@ TEST(SavedAdmission, SettingsMayNameTwoAuthorities) {
     EXPECT_EQ(node.config()->second_authority, numbered_key(200).id());
     node.settings.second_authority = node.settings.authority;
     EXPECT_EQ(node.error(), "--authority: the same one twice");
-}
-
-TEST(SavedAdmission, TheNewestListOfEachAuthorityIsKept) {
-    Configured node;
-    AdmissionKeeper keeper{node.files, "m", *configured_trust(node.settings)};
-    const auto other = wire::sign_revocations(numbered_key(201), {1, "m", 9, {}});
-    for (const auto& one : {empty_list(4), other, empty_list(5)})
-        EXPECT_TRUE(keeper.keep(RevocationsLearned{one.envelope}).value());
-    EXPECT_EQ(node.config()->revocations, (std::vector<base::Bytes>{empty_list(5).envelope, other.envelope}));
 }
 
 TEST(SavedAdmission, TicketsForVisitsAreKept) {
