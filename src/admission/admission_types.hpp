@@ -18,13 +18,12 @@
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
 #include "wire/admission.hpp"
+#include "wire/mesh.hpp"
 
 namespace grapevine::admission {
 
+using wire::kDenialText;
 using Use = wire::AdmissionUse;
-
-// All that an outsider is ever told, whatever was wrong: who guesses must not learn how near the guess was.
-inline constexpr std::string_view kDenialText = "not admitted";
 
 // How long before its end an own ticket is said to expire, at most: time enough to have another one signed.
 inline constexpr std::uint64_t kTicketEndsMaxS = 14 * 86'400;

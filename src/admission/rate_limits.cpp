@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace grapevine::admission {
+namespace grapevine::node {
 
 std::string_view name(FrameClass frames) {
     static constexpr std::array<std::string_view, kFrameClasses> kNames{
@@ -45,4 +45,4 @@ bool RateLimits::make_room(base::TimePoint now) {
     return true;
 }
 
-}  // namespace grapevine::admission
+}  // namespace grapevine::node

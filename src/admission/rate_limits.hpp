@@ -26,7 +26,7 @@
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 
-namespace grapevine::admission {
+namespace grapevine::node {
 
 enum class FrameClass : std::uint8_t {
     hello,           // Each may cost a verification.
@@ -96,4 +96,4 @@ private:
     RateCounters counters_;
 };
 
-}  // namespace grapevine::admission
+}  // namespace grapevine::node

@@ -5,14 +5,17 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "admission/admission_testing.hpp"
 #include "base/rng.hpp"
 
-namespace grapevine::admission {
+namespace grapevine::node {
 namespace {
 
-using namespace testing;
+using namespace std::chrono_literals;
 using base::Admitted;
+
+base::TimePoint at(base::Duration since_start) {
+    return base::TimePoint{} + 1h + since_start;
+}
 
 base::EndpointId peer(std::uint16_t n) {
     base::EndpointId made;
@@ -127,4 +130,4 @@ TEST(RateLimits, NobodyGetsMoreThanTheLimit) {
 }
 
 }  // namespace
-}  // namespace grapevine::admission
+}  // namespace grapevine::node

@@ -114,7 +114,7 @@ std::optional<base::TimePoint> DirectoryExchanges::next_deadline() const {
 
 std::optional<Terms> DirectoryExchanges::terms(const wire::MeshFrame& frame) const {
     if (!std::holds_alternative<wire::SyncTurn>(frame)) return std::nullopt;
-    return Terms{admission::FrameClass::exchange, true};
+    return Terms{FrameClass::exchange, true};
 }
 
 void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,

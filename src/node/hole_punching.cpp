@@ -43,7 +43,7 @@ std::optional<Terms> HolePunching::terms(const wire::MeshFrame& frame) const {
     if (std::holds_alternative<wire::Located>(frame)) return Terms{};
     const bool ours = std::holds_alternative<wire::PunchMe>(frame) || std::holds_alternative<wire::Introduce>(frame) ||
                       std::holds_alternative<wire::Locate>(frame);
-    return ours ? std::optional(Terms{admission::FrameClass::probe}) : std::nullopt;
+    return ours ? std::optional(Terms{FrameClass::probe}) : std::nullopt;
 }
 
 void HolePunching::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,

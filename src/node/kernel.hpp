@@ -45,7 +45,7 @@ public:
     // Carries out all queued work at once. Only for a function that holds the outermost Input.
     virtual void run_queued() = 0;
     // Counts one frame against the peer's rate limit. False: it is over the limit.
-    [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, admission::FrameClass frames) = 0;
+    [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
     // Where a peer can be dialled that is not in the directory.
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
     // Valid until the end of the present step.

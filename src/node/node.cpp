@@ -41,7 +41,7 @@ Node::Node(const Config& config, const base::SecretKey& key, base::Rng& rng, tel
       recorder_(config.recorder),
       rng_(rng),
       ledger_(ledger),
-      limits_(admission::RateConfig{}),
+      limits_(RateConfig{}),
       gossip_(key.id(), gossip_config(config), rng, ledger),
       book_(paths::AddressBookConfig{}),
       monitor_(monitor_config(config)),

@@ -173,7 +173,7 @@ public:
     [[nodiscard]] base::Now now() const override { return now_; }
     [[nodiscard]] bool has_left() const override { return left_; }
     void run_queued() override { run(Bound::none); }
-    [[nodiscard]] bool is_within_rate(const base::EndpointId& peer, admission::FrameClass frames) override {
+    [[nodiscard]] bool is_within_rate(const base::EndpointId& peer, FrameClass frames) override {
         return limits_.take(peer, frames, now_) == base::Admitted::yes;
     }
     void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) override {
@@ -383,7 +383,7 @@ private:
     telemetry::Recorder* recorder_;
     base::Rng& rng_;
     telemetry::Ledger& ledger_;
-    admission::RateLimits limits_;
+    RateLimits limits_;
     Gossip gossip_;
     mutable paths::AddressBook book_;
     paths::LinkMonitor monitor_;

@@ -35,7 +35,7 @@ void Node::on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, s
 
 Judgement Node::greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller, base::TimePoint now) {
     const Input input(*this, now);
-    if (!is_within_rate(peer, admission::FrameClass::hello)) {
+    if (!is_within_rate(peer, FrameClass::hello)) {
         ++refusals_.rate;
         return {PeerRole::outsider, {}, {}, true};
     }

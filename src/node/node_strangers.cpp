@@ -20,7 +20,7 @@ const wire::Gossip* content_of(const wire::TopicMessage& message) {
 bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic, const wire::TopicMessage& message) {
     const Topic* joined = gossip_.find(topic);
     const bool is_neighbor = joined != nullptr && joined->membership().is_active(from);
-    if (!is_within_rate(from, admission::FrameClass::signed_message)) {
+    if (!is_within_rate(from, FrameClass::signed_message)) {
         const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
         return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
     }
@@ -46,8 +46,8 @@ bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& to
     Service* owner = is_mesh_topic(topic) ? service_for(content) : reserved_[topic].owner;
     const directory::ValidationResult validity =
         owner != nullptr ? owner->validate_gossip(content) : mesh_->directory.validate(content, now_);
-    if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, admission::FrameClass::doubtful);
-    if (validity == directory::ValidationResult::superseded && is_within_rate(from, admission::FrameClass::doubtful))
+    if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, FrameClass::doubtful);
+    if (validity == directory::ValidationResult::superseded && is_within_rate(from, FrameClass::doubtful))
         gossip_.ignore(topic, *gossip, now_);
     return validity == directory::ValidationResult::good;
 }

@@ -163,10 +163,10 @@ void append(std::vector<NamedCounter>& counters, const directory::Directory& dir
             {"directory.refused." + std::string(name(static_cast<directory::Refusal>(i))), c.refused[i]});
 }
 
-void append_rates(std::vector<NamedCounter>& counters, const admission::RateCounters& c) {
-    for (std::size_t i = 0; i < admission::kFrameClasses; ++i) {
-        const auto frames = static_cast<admission::FrameClass>(i);
-        counters.push_back({"rates.refused." + std::string(admission::name(frames)), c.refused[i]});
+void append_rates(std::vector<NamedCounter>& counters, const RateCounters& c) {
+    for (std::size_t i = 0; i < kFrameClasses; ++i) {
+        const auto frames = static_cast<FrameClass>(i);
+        counters.push_back({"rates.refused." + std::string(name(frames)), c.refused[i]});
     }
     counters.push_back({"rates.displaced", c.displaced});
 }

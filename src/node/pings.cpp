@@ -71,13 +71,12 @@ const OpenSpan* Pings::asking(const base::EndpointId& peer) const {
 }
 
 std::optional<Terms> Pings::terms(const wire::MeshFrame& frame) const {
-    return std::visit(
-        Overloaded{[](const wire::Ping&) { return std::optional(Terms{admission::FrameClass::probe}); },
-                   [](const wire::Echo&) { return std::optional(Terms{admission::FrameClass::probe}); },
-                   [](const wire::ObservedAddress&) { return std::optional(Terms{admission::FrameClass::probe}); },
-                   [](const wire::Pong&) { return std::optional(Terms{}); },
-                   [](const auto&) { return std::optional<Terms>(); }},
-        frame);
+    return std::visit(Overloaded{[](const wire::Ping&) { return std::optional(Terms{FrameClass::probe}); },
+                                 [](const wire::Echo&) { return std::optional(Terms{FrameClass::probe}); },
+                                 [](const wire::ObservedAddress&) { return std::optional(Terms{FrameClass::probe}); },
+                                 [](const wire::Pong&) { return std::optional(Terms{}); },
+                                 [](const auto&) { return std::optional<Terms>(); }},
+                      frame);
 }
 
 void Pings::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now, Work& work) {

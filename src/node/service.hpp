@@ -21,8 +21,8 @@ namespace grapevine::node {
 
 // On which terms a frame is served.
 struct Terms {
-    std::optional<admission::FrameClass> limit{};  // Of its rate; absent: a peer only sends it when we ask.
-    bool members_only = false;                     // To begin an exchange with it.
+    std::optional<FrameClass> limit{};  // Of its rate; absent: a peer only sends it when we ask.
+    bool members_only = false;          // To begin an exchange with it.
 };
 
 class Service {

@@ -50,7 +50,7 @@
 #include "base/time.hpp"
 #include "paths/observed_addresses.hpp"
 #include "paths/peer_paths.hpp"
-#include "wire/mesh.hpp"
+#include "wire/outer_ports.hpp"
 
 namespace grapevine::paths {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "admission/admission_types.hpp"
 #include "base/assert.hpp"
 #include "transport/session_types.hpp"
+#include "wire/mesh.hpp"
 
 namespace grapevine::transport {
 
@@ -205,7 +205,7 @@ void GossipLinks::abandon(const base::EndpointId& peer, node::Abandonment why, b
     for (const auto connection : connections) {
         erase_link(connection);
         if (why == node::Abandonment::not_admitted)
-            endpoint_.close(connection, kCloseRefused, admission::kDenialText, now);
+            endpoint_.close(connection, kCloseRefused, wire::kDenialText, now);
         else
             endpoint_.close(connection, kCloseIdle, "peer is gone", now);
     }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "admission/admission_types.hpp"
 #include "transport/mesh_sessions.hpp"
+#include "wire/mesh.hpp"
 
 namespace grapevine::transport {
 
@@ -47,7 +47,7 @@ void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, b
     for (const auto connection : ended) {
         ++counters_.closed_by_admission;
         sessions_.at(connection).refused = peer.has_value();
-        endpoint_.close(connection, kCloseRefused, admission::kDenialText, now);
+        endpoint_.close(connection, kCloseRefused, wire::kDenialText, now);
         end_session(connection, "not admitted any more", now, out);
     }
 }

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "admission/admission_types.hpp"
+#include "wire/mesh.hpp"
 
 namespace grapevine::transport {
 

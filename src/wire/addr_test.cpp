@@ -6,7 +6,7 @@
 #include <rapidcheck.h>
 
 #include "wire/addr_codec.hpp"
-#include "wire/generators_testing.hpp"
+#include "wire/addr_testing.hpp"
 #include "wire/vectors_testing.hpp"
 
 namespace grapevine::wire {

@@ -27,6 +27,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/verification_memo.hpp"
+#include "wire/digest.hpp"
 #include "wire/issuer_certificate.hpp"
 #include "wire/rights.hpp"
 
@@ -34,7 +35,6 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kAdmissionVersion = 1;
 inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
-inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: enough for the longest names, and eight types.
 // The longest life of a ticket that the authority signs itself. A removal lasts as long, because no member may have
 // seen such a ticket. Our own choice.
 inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;

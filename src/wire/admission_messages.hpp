@@ -13,10 +13,10 @@
 #include "base/bytes.hpp"
 #include "base/result.hpp"
 #include "wire/addr.hpp"
+#include "wire/mesh.hpp"
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kAdmissionMessageMax = 60U * 1024U;  // Bytes.
 inline constexpr std::size_t kIssuerHintsMax = 3;
 inline constexpr std::size_t kKnownRecordsMax = 7000;
 inline constexpr std::size_t kPageRecordsMax = 256;

@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
+#include "wire/admission_testing.hpp"
 #include "wire/digest.hpp"
-#include "wire/generators_testing.hpp"
 #include "wire/postcard.hpp"
 #include "wire/vectors_testing.hpp"
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "wire/generators_testing.hpp"
+#include "wire/delivery_testing.hpp"
 #include "wire/mesh.hpp"
 #include "wire/postcard.hpp"
 #include "wire/vectors_testing.hpp"

@@ -6,7 +6,6 @@
 #include "base/assert.hpp"
 #include "base/encoding.hpp"
 #include "wire/addr_codec.hpp"
-#include "wire/admission.hpp"
 #include "wire/envelope.hpp"
 #include "wire/postcard.hpp"
 #include "wire/trace_codec.hpp"

@@ -48,8 +48,10 @@ inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes 
 inline constexpr std::size_t kDigestAddrsMax = 8;
 inline constexpr std::size_t kDigestNeighborsMax = 16;
 inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Of all names, with one more for each.
-inline constexpr std::size_t kSignedMessageMax =
-    2048;  // Bytes of one envelope. Target for a digest: 512 with seven neighbours.
+// Bytes of one envelope. Target for a digest: 512 with seven neighbours.
+inline constexpr std::size_t kSignedMessageMax = 2048;
+inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: enough for the longest names, and eight types.
+inline constexpr std::string_view kGatewayType = "gateway";
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
 base::Result<std::string> parse_name(std::string_view what, std::string_view text);

@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "wire/admission.hpp"
 #include "wire/generators_testing.hpp"
 #include "wire/peek.hpp"
 #include "wire/postcard.hpp"

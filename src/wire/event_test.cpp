@@ -239,6 +239,10 @@ TEST(EventJournal, SkipsATornRecord) {
     EXPECT_EQ(read_journal(file), std::vector{entry});
 }
 
+TEST(HoldersPage, ItsNameIsReservedAsThoseOfWatchesAre) {
+    EXPECT_TRUE(is_reserved_name(holders_target({})) && is_reserved_name("mesh2.gateway#directory"));
+}
+
 TEST(HoldersPage, TheLargestFitsAReply) {
     const TenantSet all{~std::uint64_t{0}};
     const LogHolder holder{{}, std::string(63, 't'), ~std::uint64_t{0}, {all, all, 0, all}};

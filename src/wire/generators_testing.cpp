@@ -1,9 +1,5 @@
 #include "wire/generators_testing.hpp"
 
-#include <map>
-
-#include "wire/addr_codec.hpp"
-
 namespace grapevine::wire::testing {
 
 namespace {
@@ -55,19 +51,6 @@ BroadcastMessage any_broadcast(base::Rng& rng) {
         }
         default: return IHave{any_list<Announcement>(rng, 116, announcement)};
     }
-}
-
-// None, or one that is valid: the others read as none.
-base::TraceContext any_context(base::Rng& rng) {
-    if (rng.chance(0.5)) return {};
-    base::TraceContext context;
-    rng.fill(context.trace.bytes);
-    rng.fill(context.span.bytes);
-    context.trace.bytes[0] |= 1U;
-    context.span.bytes[0] |= 1U;
-    context.sampled = rng.chance(0.5);
-    context.sent_unix_ns = any_integer<std::uint64_t>(rng);
-    return context;
 }
 
 Release any_release(base::Rng& rng) {
@@ -137,62 +120,24 @@ SyncTurn any_turn(base::Rng& rng) {
     return turn;
 }
 
+}  // namespace
+
+// None, or one that is valid: the others read as none.
+base::TraceContext any_context(base::Rng& rng) {
+    if (rng.chance(0.5)) return {};
+    base::TraceContext context;
+    rng.fill(context.trace.bytes);
+    rng.fill(context.span.bytes);
+    context.trace.bytes[0] |= 1U;
+    context.span.bytes[0] |= 1U;
+    context.sampled = rng.chance(0.5);
+    context.sent_unix_ns = any_integer<std::uint64_t>(rng);
+    return context;
+}
+
 std::optional<AnswerTimes> any_times(base::Rng& rng) {
     if (rng.chance(0.5)) return std::nullopt;
     return AnswerTimes{any_integer<std::uint64_t>(rng), any_integer<std::uint64_t>(rng)};
-}
-
-MessageSequence any_sequence(base::Rng& rng) {
-    return MessageSequence{std::max<std::uint64_t>(1, any_integer<std::uint64_t>(rng))};
-}
-
-Deliver any_deliver(base::Rng& rng) {
-    Deliver deliver;
-    deliver.sequence = any_sequence(rng);
-    deliver.kind = static_cast<MessageKind>(rng.below(2));
-    deliver.copy = static_cast<MessageCopy>(rng.below(2));
-    deliver.after = MessageSequence{std::min(any_integer<std::uint64_t>(rng), deliver.sequence.value)};
-    deliver.settled = MessageSequence{std::min(any_integer<std::uint64_t>(rng), deliver.sequence.value - 1)};
-    deliver.time_left_ms = any_integer<std::uint32_t>(rng);
-    deliver.name = any_name(rng) + "." + any_name(rng);
-    deliver.payload = any_bytes(rng, 2000);
-    deliver.context = any_context(rng);
-    return deliver;
-}
-
-Outcome any_outcome(base::Rng& rng) {
-    Outcome outcome{
-        any_sequence(rng), static_cast<OutcomeCode>(rng.below(kOutcomeCodes)), {}, any_context(rng), any_times(rng)};
-    const bool is_reply = outcome.code == OutcomeCode::acknowledged;
-    outcome.payload = is_reply ? any_bytes(rng, 2000) : base::to_bytes(any_name(rng));
-    return outcome;
-}
-
-}  // namespace
-
-base::SocketAddr any_socket_addr(base::Rng& rng) {
-    std::array<std::uint8_t, 16> ip{};
-    rng.fill(ip);
-    const auto port = any_integer<std::uint16_t>(rng);
-    if (rng.chance(0.5)) return base::SocketAddr::v6(ip, port);
-    return base::SocketAddr::v4(ip[0], ip[1], ip[2], ip[3], port);
-}
-
-TransportAddr any_transport_addr(base::Rng& rng) {
-    switch (rng.below(3)) {
-        case 0: return *RelayUrl::parse("https://relay" + std::to_string(rng.below(100)) + ".example:4433");
-        case 1: return any_socket_addr(rng);
-        default: return CustomAddr{any_integer<std::uint64_t>(rng), any_bytes(rng, 20)};
-    }
-}
-
-std::vector<TransportAddr> any_transport_addrs(base::Rng& rng, std::size_t limit) {
-    return normal_addrs(any_list<TransportAddr>(rng, limit, any_transport_addr), limit);
-}
-
-EndpointAddr any_endpoint_addr(base::Rng& rng) {
-    return {any_id<base::EndpointId>(rng),
-            any_transport_addrs(rng, 32)};  // More, of any kind, are too much text for a ticket.
 }
 
 TopicMessage any_topic_message(base::Rng& rng) {
@@ -240,55 +185,6 @@ MeshFrame any_mesh_frame(base::Rng& rng) {
         case 13: return AdmissionFrame{any_bytes(rng, 100)};
         default: return any_turn(rng);
     }
-}
-
-DeliveryFrame any_delivery_frame(base::Rng& rng) {
-    switch (rng.below(5)) {
-        case 0: return any_deliver(rng);
-        case 1: return any_outcome(rng);
-        case 3: {
-            DeliverLarge large{any_deliver(rng), 1 + any_integer<std::uint32_t>(rng) % std::uint32_t{kLargePayloadMax}};
-            large.message.payload.clear();
-            return large;
-        }
-        case 2: return Window{any_integer<std::uint32_t>(rng), any_integer<std::uint32_t>(rng)};
-        default: return OpenStream{any_sequence(rng), any_integer<std::uint32_t>(rng), any_name(rng), any_context(rng)};
-    }
-}
-
-AdmissionTicket any_ticket(base::Rng& rng) {
-    AdmissionTicket ticket;
-    ticket.mesh = any_name(rng);
-    ticket.node = any_id<base::EndpointId>(rng);
-    ticket.use = rng.chance(0.5) ? AdmissionUse::member : AdmissionUse::visitor;
-    if (ticket.use == AdmissionUse::member) ticket.types = any_list<std::string>(rng, kTicketTypesMax, any_name);
-    std::sort(ticket.types.begin(), ticket.types.end());
-    ticket.types.erase(std::unique(ticket.types.begin(), ticket.types.end()), ticket.types.end());
-    ticket.expires_unix_s = 1 + any_integer<std::uint64_t>(rng) % kExpiryMax;
-    ticket.signed_unix_ms = any_integer<std::uint64_t>(rng) % kExpiryMax;
-    return ticket;
-}
-
-Summary any_summary(base::Rng& rng) {
-    Summary summary;
-    summary.fabric = any_name(rng);
-    summary.mesh = any_name(rng);
-    summary.sequence = Sequence{any_integer<std::uint64_t>(rng)};
-    summary.gateways = any_list<EndpointAddr>(rng, kSummaryGatewaysMax, [](base::Rng& r) {
-        return EndpointAddr{any_id<base::EndpointId>(r), any_transport_addrs(r, kSummaryAddrsMax)};
-    });
-    if (rng.chance(0.5)) {
-        summary.authority = any_id<base::EndpointId>(rng);
-        summary.ticket = any_bytes(rng, kAdmissionTicketMax);
-    } else {
-        std::map<std::string, std::uint32_t> members;
-        for (std::size_t i = rng.index(kSummaryTypesMax + 1); i > 0; --i)
-            members[any_name(rng)] = any_integer<std::uint32_t>(rng);
-        for (const auto& [type, count] : members)
-            summary.members.push_back({type, count});
-    }
-    summary.context = any_context(rng);
-    return summary;
 }
 
 Resolve any_resolve(base::Rng& rng) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "wire/addr_codec.hpp"
-#include "wire/admission_messages.hpp"
 #include "wire/postcard.hpp"
 
 namespace grapevine::wire {

@@ -39,9 +39,9 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
-#include "wire/admission.hpp"
 #include "wire/digest.hpp"
 #include "wire/frame_splitter.hpp"
+#include "wire/outer_ports.hpp"
 #include "wire/release.hpp"
 #include "wire/resolve.hpp"
 #include "wire/trace_codec.hpp"
@@ -51,6 +51,9 @@ namespace grapevine::wire {
 inline constexpr std::string_view kMeshAlpn = "grapevine/mesh/1";
 inline constexpr std::size_t kMeshFrameMax = 64U * 1024U;  // Bytes of one payload.
 inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The same for those that have no limit of their own.
+// All that an outsider is told, whatever was wrong, so that guessing reveals nothing.
+inline constexpr std::string_view kDenialText = "not admitted";
+inline constexpr std::size_t kAdmissionMessageMax = 60U * 1024U;
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
@@ -139,11 +142,6 @@ struct ObservedAddress {  // Tag 0x13.
 // the other before anything gets in. Said by `who` itself on a connection through a relay, and answered by the same; or
 // by a common neighbour, to which it was said by Introduce. After PUNCH_ME_NOW (draft-seemann-quic-nat-traversal).
 // With `ports`, it is ready to guess now, if the other one is as well (paths/birthday_traversal.hpp).
-enum class OuterPorts : std::uint8_t {
-    untold = 0,
-    fixed = 1,   // The router of `who` shows everybody the same port.
-    random = 2,  // It draws another one for each peer.
-};
 struct PunchMe {  // Tag 0x14.
     base::EndpointId who;
     std::vector<base::SocketAddr> addresses;  // At most kPunchAddrsMax.

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "wire/generators_testing.hpp"
+#include "wire/addr_testing.hpp"
 #include "wire/vectors_testing.hpp"
 
 namespace grapevine::wire {

@@ -18,14 +18,14 @@
 
 #include "base/encoding.hpp"
 #include "wire/addr.hpp"
-#include "wire/admission.hpp"
-#include "wire/delivery.hpp"
+#include "wire/admission_testing.hpp"
+#include "wire/delivery_testing.hpp"
 #include "wire/digest.hpp"
 #include "wire/generators_testing.hpp"
 #include "wire/gossip.hpp"
 #include "wire/issuer_testing.hpp"
 #include "wire/mesh.hpp"
-#include "wire/summary.hpp"
+#include "wire/summary_testing.hpp"
 #include "wire/vectors_testing.hpp"
 #include "wire/watch.hpp"
 

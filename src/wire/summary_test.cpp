@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "wire/generators_testing.hpp"
 #include "wire/gossip.hpp"
 #include "wire/postcard.hpp"
+#include "wire/summary_testing.hpp"
 #include "wire/vectors_testing.hpp"
 
 namespace grapevine::wire {

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "wire/digest.hpp"
-#include "wire/event_holders.hpp"
 #include "wire/vectors_testing.hpp"
 
 namespace grapevine::wire {
@@ -106,7 +105,7 @@ TEST(Watch, NamesAreTheLibrarysOwn) {
     EXPECT_EQ(parse_watch_target(target.gateway.hex() + "#directory"),
               (WatchTarget{target.gateway, WatchSubject::directory}));
     EXPECT_FALSE(parse_watch_target("mesh2.gateway#directory")) << "reserved all the same";
-    EXPECT_TRUE(is_reserved_name("mesh2.gateway#directory") && is_reserved_name(name));
+    EXPECT_TRUE(is_watch_name("mesh2.gateway#directory") && is_watch_name(name));
     EXPECT_FALSE(is_watch_name("mesh2.gateway"));
 }
 

@@ -74,7 +74,7 @@ wire::TicketAnswer Issuing::with_issuers(wire::TicketAnswer answer) const {
 std::optional<node::Terms> Issuing::terms(const wire::MeshFrame& frame) const {
     const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
     if (own == nullptr || !wire::is_admission_message<wire::RenewTicket>(own->message)) return std::nullopt;
-    return node::Terms{admission::FrameClass::ticket, true};
+    return node::Terms{node::FrameClass::ticket, true};
 }
 
 void Issuing::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,

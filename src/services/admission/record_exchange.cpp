@@ -143,7 +143,7 @@ std::optional<node::Terms> RecordExchange::terms(const wire::MeshFrame& frame) c
     if (own == nullptr) return std::nullopt;
     if (!wire::is_admission_message<wire::OfferRecords, wire::KnownRecords, wire::RecordPage>(own->message))
         return std::nullopt;
-    return node::Terms{admission::FrameClass::exchange};
+    return node::Terms{node::FrameClass::exchange};
 }
 
 void RecordExchange::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame,

@@ -158,7 +158,7 @@ void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) 
 
 std::optional<node::Terms> Renewal::terms(const wire::MeshFrame& frame) const {
     const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
-    return own != nullptr ? std::optional(node::Terms{admission::FrameClass::ticket}) : std::nullopt;
+    return own != nullptr ? std::optional(node::Terms{node::FrameClass::ticket}) : std::nullopt;
 }
 
 // The last of the services that take this frame, so messages of later releases end here.

@@ -208,7 +208,7 @@ void Lookup::drop(fabric::TryId query) {
 }
 
 std::optional<node::Terms> Lookup::terms(const wire::MeshFrame& frame) const {
-    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{admission::FrameClass::lookup};
+    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{node::FrameClass::lookup};
     return std::holds_alternative<wire::Resolved>(frame) ? std::optional(node::Terms{}) : std::nullopt;
 }
 

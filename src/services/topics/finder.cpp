@@ -87,8 +87,7 @@ void Finder::on_request(const base::EndpointId& peer, const wire::Deliver& reque
     const bool is_allowed =
         query && (query->subject == Subject::meshes ? credentials_.is_member(peer) : credentials_.is_guest(peer));
     if (is_allowed && request.name == wire::holders_target(context_.key.id()) &&
-        context_.config.type == node::kGatewayType &&
-        context_.kernel.is_within_rate(peer, admission::FrameClass::probe))
+        context_.config.type == node::kGatewayType && context_.kernel.is_within_rate(peer, node::FrameClass::probe))
         outcome = {request.sequence, wire::OutcomeCode::acknowledged, wire::encode(page_for(*query))};
     messenger_.reply({peer, std::move(outcome)});
 }

@@ -65,7 +65,7 @@ void Watch::on_backbone_change(const fabric::Effects& changes) {
 }
 
 void Watch::on_open(const base::EndpointId& peer, const wire::OpenStream& asked) {
-    if (!kernel_.is_within_rate(peer, admission::FrameClass::watch))
+    if (!kernel_.is_within_rate(peer, node::FrameClass::watch))
         return server_.refuse(peer, asked, WatchRefusal::too_often, server_wants_);
     server_.on_open(peer, asked, lookups_.backbone(), kernel_.now(), server_wants_);
 }
