@@ -1,5 +1,5 @@
 // What the backbone of a fabric costs in bytes, for one number of meshes and of nodes a mesh. Real cores in virtual
-// time (sim/backbone_world.hpp). bench/backbone.py runs many such cells.
+// time (tools/sim/backbone_world.hpp). bench/backbone.py runs many such cells.
 //
 // A byte counts once, when it is sent. Per node: of all nodes of all meshes; per gateway: of three a mesh.
 // Figures named _quic estimate what the
@@ -12,7 +12,7 @@
 
 #include "bench/clocks.hpp"
 #include "bench/figures.hpp"
-#include "sim/backbone_world.hpp"
+#include "tools/sim/backbone_world.hpp"
 
 namespace grapevine::bench {
 namespace {

@@ -1,11 +1,11 @@
-// A year of a closed mesh with tickets of a day, in the simulator (sim/closed_year.hpp).
+// A year of a closed mesh with tickets of a day, in the simulator (tools/sim/closed_year.hpp).
 //   bench_closed_year [NODES [DAYS [SEED]]]
 // The exit code is 1 if an honest node was shut out, or a removed one came back.
 
 #include <cstdio>
 #include <cstdlib>
 
-#include "sim/closed_year.hpp"
+#include "tools/sim/closed_year.hpp"
 
 int main(int argc, char** argv) {
     grapevine::sim::ClosedYearConfig config;

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "bench/figures.hpp"
-#include "console/console.hpp"
-#include "console/world/world_testing.hpp"
-#include "io/files/temp_dir_testing.hpp"
-#include "io/loop/runtime.hpp"
+#include "platform/files/temp_dir_testing.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/console/console.hpp"
+#include "tools/console/world/world_testing.hpp"
 
 namespace grapevine::bench {
 namespace {

@@ -1,10 +1,10 @@
-// bench_delivery_courses [SEEDS]: as many courses of src/stack/storm_testing.hpp, and what became of their messages.
-// Exit code 1, and the seed, where a promise was broken.
+// bench_delivery_courses [SEEDS]: as many courses of src/host/stack/storm_testing.hpp, and what became of their
+// messages. Exit code 1, and the seed, where a promise was broken.
 
 #include <cstdio>
 #include <cstdlib>
 
-#include "stack/storm_testing.hpp"
+#include "host/stack/storm_testing.hpp"
 
 using namespace grapevine;
 

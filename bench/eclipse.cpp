@@ -1,7 +1,7 @@
-// Which share of hostile keys an overlay endures (sim/eclipse.hpp): the share of honest nodes that a broadcast reaches
-// after one and after five minutes of attack.
+// Which share of hostile keys an overlay endures (tools/sim/eclipse.hpp): the share of honest nodes that a broadcast
+// reaches after one and after five minutes of attack.
 
-#include "sim/eclipse.hpp"
+#include "tools/sim/eclipse.hpp"
 
 #include <string>
 

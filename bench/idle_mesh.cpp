@@ -1,7 +1,7 @@
-// What an idle closed mesh costs in the simulator, for one size and one kind of network (sim/idle_mesh.hpp).
+// What an idle closed mesh costs in the simulator, for one size and one kind of network (tools/sim/idle_mesh.hpp).
 // bench/idle_networks.py makes the table.
 
-#include "sim/idle_mesh.hpp"
+#include "tools/sim/idle_mesh.hpp"
 
 #include <string>
 

@@ -12,7 +12,7 @@
 
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
-#include "quic/endpoint.hpp"
+#include "net/quic/endpoint.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::bench {

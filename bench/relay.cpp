@@ -14,7 +14,7 @@
 #include "bench/figures.hpp"
 #include "bench/relay_ends.hpp"
 #include "bench/relay_hostile.hpp"
-#include "io/loop/runtime.hpp"
+#include "platform/loop/runtime.hpp"
 
 namespace grapevine::bench {
 namespace {

@@ -24,10 +24,10 @@
 #include <vector>
 
 #include "bench/clocks.hpp"
-#include "io/files/fd.hpp"
-#include "io/loop/page_memory.hpp"
-#include "io/net/sockaddr.hpp"
-#include "relay/relay_client.hpp"
+#include "net/relay/relay_client.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/page_memory.hpp"
+#include "platform/net/sockaddr.hpp"
 
 namespace grapevine::bench {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "bench/figures.hpp"
-#include "sim/operator.hpp"
+#include "tools/sim/operator.hpp"
 
 namespace {
 

@@ -14,7 +14,7 @@
 
 #include "bench/clocks.hpp"
 #include "bench/figures.hpp"
-#include "sim/large_mesh.hpp"
+#include "tools/sim/large_mesh.hpp"
 
 namespace grapevine::bench {
 namespace {

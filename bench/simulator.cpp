@@ -5,8 +5,8 @@
 
 #include "bench/clocks.hpp"
 #include "bench/figures.hpp"
-#include "sim/message_world.hpp"
-#include "sim/stack_world.hpp"
+#include "tools/sim/message_world.hpp"
+#include "tools/sim/stack_world.hpp"
 
 namespace grapevine::bench {
 namespace {

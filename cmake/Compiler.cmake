@@ -39,7 +39,7 @@ endif()
 
 function(grapevine_compile_in_groups target size)
     # Each test of wire has its own vectors and checks, and each test of node its own keys.
-    if(GRAPEVINE_UNITY AND NOT target MATCHES "^(wire.*|node)_test$")
+    if(GRAPEVINE_UNITY AND NOT target MATCHES "^(.*wire|node)_test$")
         set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${size})
     endif()
 endfunction()

@@ -1,87 +1,76 @@
-# The layers, their folders, and which may depend on which. This table is read by two gates: the link gate (a layer's
-# test links the layer and its declared dependencies only) and the include check of scripts/style_check.py. Both refuse
-# an edge that is not here, so a new edge is a change of this table that somebody reviews.
-# Order matters: a layer comes after all that it may use.
-#
-# Each folder of src/services is a layer of its own, services_NAME, and needs no line here.
+# The layers, their folders, and which may depend on which. Two checks read this table: the link gate (a layer's test
+# links only the layer and its declared dependencies) and the include check of scripts/style_check.py.
+
+# grapevine_place(<name> <folder> [ABOVE <layer>...] [EXTERNAL <library of ThirdParty.cmake>...])
+# A layer may use those that it is above, and all that they may use. A file belongs to the innermost such folder.
+macro(grapevine_place name folder)
+    cmake_parse_arguments(PLACE "" "" "ABOVE;EXTERNAL" ${ARGN})
+    list(APPEND GRAPEVINE_LAYERS ${name})
+    set(GRAPEVINE_DIR_${name} ${folder})
+    set(GRAPEVINE_EXTERNAL_${name} ${PLACE_EXTERNAL})
+    foreach(below IN LISTS PLACE_ABOVE)
+        list(APPEND GRAPEVINE_ALLOWED_${name} ${GRAPEVINE_ALLOWED_${below}} ${below})
+        list(REMOVE_DUPLICATES GRAPEVINE_ALLOWED_${name})
+    endforeach()
+endmacro()
+
+grapevine_place(base src/base EXTERNAL sodium)
+grapevine_place(base_wire src/base/wire ABOVE base)
+
+grapevine_place(telemetry src/telemetry ABOVE base)
+grapevine_place(otlp src/telemetry/otlp ABOVE telemetry EXTERNAL protozero)
+
+grapevine_place(net_wire src/net/wire ABOVE base_wire)
+grapevine_place(quic src/net/quic ABOVE telemetry EXTERNAL ngtcp2)
+grapevine_place(paths src/net/paths ABOVE net_wire telemetry)
+grapevine_place(relay src/net/relay ABOVE net_wire telemetry)
+
+grapevine_place(kernel_wire src/kernel/wire ABOVE net_wire)
+grapevine_place(membership src/kernel/membership ABOVE kernel_wire telemetry)
+grapevine_place(broadcast src/kernel/broadcast ABOVE kernel_wire telemetry)
+grapevine_place(directory src/kernel/directory ABOVE kernel_wire telemetry)
+grapevine_place(node src/kernel/node ABOVE membership broadcast directory paths)
+grapevine_place(transport src/kernel/transport ABOVE node quic)
+
+# Every service may use these formats and cores, and the interfaces of services/common.
+grapevine_place(admission_wire src/services/admission/wire ABOVE kernel_wire)
+grapevine_place(delivery_wire src/services/delivery/wire ABOVE kernel_wire)
+grapevine_place(fabric_wire src/services/fabric/wire ABOVE admission_wire)
+grapevine_place(topics_wire src/services/topics/wire ABOVE delivery_wire fabric_wire)
+grapevine_place(admission src/services/admission/core ABOVE admission_wire telemetry)
+grapevine_place(delivery src/services/delivery/core ABOVE delivery_wire telemetry)
+grapevine_place(fabric src/services/fabric/core ABOVE fabric_wire telemetry)
+grapevine_place(services_common src/services/common ABOVE transport admission delivery fabric topics_wire)
+
+# Each other folder of src/services is the layer services_NAME, and needs no line here.
 if(NOT CMAKE_SCRIPT_MODE_FILE)
     set(GRAPEVINE_GLOB_AGAIN CONFIGURE_DEPENDS)
 endif()
 file(GLOB GRAPEVINE_SERVICES RELATIVE "${CMAKE_CURRENT_LIST_DIR}/../src/services" ${GRAPEVINE_GLOB_AGAIN}
     "${CMAKE_CURRENT_LIST_DIR}/../src/services/*/CMakeLists.txt")
-list(TRANSFORM GRAPEVINE_SERVICES REPLACE "(.*)/CMakeLists.txt" "services_\\1")
-list(REMOVE_ITEM GRAPEVINE_SERVICES services_common)
-set(GRAPEVINE_LAYERS base telemetry otlp wire membership broadcast directory admission fabric delivery paths relay node
-    quic transport services_common ${GRAPEVINE_SERVICES} stack chaos sim io cli console grapevine capi node_types command
-    tools)
-
-set(GRAPEVINE_ALLOWED_base)
-set(GRAPEVINE_ALLOWED_telemetry base)
-set(GRAPEVINE_ALLOWED_otlp base telemetry)
-set(GRAPEVINE_ALLOWED_wire base)
-set(GRAPEVINE_ALLOWED_membership base wire telemetry)
-set(GRAPEVINE_ALLOWED_broadcast base wire telemetry)
-set(GRAPEVINE_ALLOWED_directory base wire telemetry)
-set(GRAPEVINE_ALLOWED_admission base wire telemetry)
-set(GRAPEVINE_ALLOWED_fabric base wire telemetry)
-set(GRAPEVINE_ALLOWED_delivery base wire telemetry)
-set(GRAPEVINE_ALLOWED_paths base wire telemetry)
-set(GRAPEVINE_ALLOWED_relay base wire telemetry)
-# The kernel: node and transport. They know no service, nor the cores of delivery and lookups.
-set(GRAPEVINE_ALLOWED_node base wire telemetry membership broadcast directory admission paths)
-set(GRAPEVINE_ALLOWED_quic base telemetry)
-set(GRAPEVINE_ALLOWED_transport base wire telemetry membership broadcast directory admission paths node quic)
-# What any service may use. That is no other service, but the interfaces of services/common.
-set(GRAPEVINE_ALLOWED_service base wire telemetry membership broadcast directory admission fabric delivery paths node
-    quic transport services_common)
-set(GRAPEVINE_ALLOWED_stack base wire telemetry membership broadcast directory admission fabric delivery paths node
-    quic
-    transport services)
-set(GRAPEVINE_ALLOWED_chaos base)
-set(GRAPEVINE_ALLOWED_cli base)
-set(GRAPEVINE_ALLOWED_sim base wire telemetry membership broadcast directory admission fabric delivery paths relay
-    node quic stack chaos
-    transport services)
-set(GRAPEVINE_ALLOWED_io base wire telemetry otlp membership broadcast directory admission fabric delivery paths relay
-    node quic stack
-    transport services)
-set(GRAPEVINE_ALLOWED_console base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack io
-    transport services)
-set(GRAPEVINE_ALLOWED_grapevine base wire telemetry otlp membership broadcast directory admission fabric delivery
-    paths relay node quic stack io
-    transport services cli)
-set(GRAPEVINE_ALLOWED_capi base wire telemetry io cli grapevine)
-set(GRAPEVINE_ALLOWED_node_types grapevine)
-# The program of every host: without chaos, sim and console.
-set(GRAPEVINE_ALLOWED_command base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack io grapevine node_types
-    transport services cli)
-set(GRAPEVINE_ALLOWED_tools base wire telemetry otlp membership broadcast directory admission fabric delivery paths
-    relay node quic stack chaos sim io console grapevine node_types command
-    transport services cli)
-
-# Libraries from outside that a layer may use, by the names of ThirdParty.cmake.
-set(GRAPEVINE_EXTERNAL_base sodium)
-set(GRAPEVINE_EXTERNAL_quic ngtcp2)
-set(GRAPEVINE_EXTERNAL_chaos json)
-set(GRAPEVINE_EXTERNAL_sim toml)
-set(GRAPEVINE_EXTERNAL_otlp protozero)
-set(GRAPEVINE_EXTERNAL_io asio beast cares gnutls json toml zlib)
-set(GRAPEVINE_EXTERNAL_console json sqlite)
-set(GRAPEVINE_EXTERNAL_cli cli11 json toml)
-set(GRAPEVINE_EXTERNAL_grapevine json)
-set(GRAPEVINE_EXTERNAL_command json)
-set(GRAPEVINE_EXTERNAL_tools json)
-
-foreach(layer IN LISTS GRAPEVINE_LAYERS)
-    set(GRAPEVINE_DIR_${layer} "src/${layer}")
+list(TRANSFORM GRAPEVINE_SERVICES REPLACE "/CMakeLists.txt" "")
+list(REMOVE_ITEM GRAPEVINE_SERVICES common)
+foreach(service IN LISTS GRAPEVINE_SERVICES)
+    grapevine_place(services_${service} src/services/${service} ABOVE services_common)
 endforeach()
-foreach(layer IN ITEMS services_common ${GRAPEVINE_SERVICES})
-    string(REGEX REPLACE "^services_" "src/services/" GRAPEVINE_DIR_${layer} ${layer})
-    set(GRAPEVINE_ALLOWED_${layer} ${GRAPEVINE_ALLOWED_service})
-endforeach()
-set(GRAPEVINE_DIR_sim "sim")
+list(TRANSFORM GRAPEVINE_SERVICES PREPEND services_)
+
+grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares)
+
+grapevine_place(stack src/host/stack ABOVE services_common ${GRAPEVINE_SERVICES})
+grapevine_place(host src/host ABOVE stack platform otlp relay EXTERNAL asio beast gnutls json toml zlib)
+
+# The toolkit is below the library, whose node_main() parses a command line.
+grapevine_place(toolkit src/cli/toolkit ABOVE base EXTERNAL cli11 json toml)
+grapevine_place(api src/api/cpp ABOVE host toolkit EXTERNAL json)
+grapevine_place(capi src/api/c ABOVE api)
+grapevine_place(node_types src/cli/node_types ABOVE api)
+grapevine_place(cli src/cli ABOVE node_types EXTERNAL json)
+
+grapevine_place(chaos tools/chaos ABOVE base EXTERNAL json)
+grapevine_place(sim tools/sim ABOVE stack relay chaos EXTERNAL toml)
+grapevine_place(console tools/console ABOVE host EXTERNAL json sqlite)
+grapevine_place(tools tools ABOVE cli sim console EXTERNAL json)
 
 # Every test starts in the root of the sources and finds the programs through this environment.
 set(GRAPEVINE_TEST_ENVIRONMENT
@@ -90,7 +79,9 @@ if(GRAPEVINE_SANITIZE)
     list(APPEND GRAPEVINE_TEST_ENVIRONMENT GRAPEVINE_TEST_SLOWNESS=4)
 endif()
 
-# grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [LABELS <label>...] [SHARDS n] [TIMEOUT seconds])
+# grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [HELPERS <layer>...] [LABELS <label>...]
+#                 [SHARDS n] [TIMEOUT seconds])
+# HELPERS are the layers whose *_testing.cpp its tests use too.
 # Makes from the folder's sources, by the end of their names:
 #   *_test.cpp                 the program <name>_test, which links this layer and nothing above it
 #   *_testing.cpp              the library grapevine_<name>_testing, for the tests, fuzzers and benchmarks of the layer
@@ -99,14 +90,15 @@ endif()
 #   main.cpp                   nothing; the folder makes a program of it
 #   all others                 the static library grapevine_<name>
 function(grapevine_layer name)
-    cmake_parse_arguments(ARG "" "SHARDS;TIMEOUT" "DEPENDS;EXTERNAL;LABELS" ${ARGN})
+    cmake_parse_arguments(ARG "" "SHARDS;TIMEOUT" "DEPENDS;EXTERNAL;HELPERS;LABELS" ${ARGN})
     grapevine_check_edges(${name} "${ARG_DEPENDS}" "${ARG_EXTERNAL}")
     grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
     list(REMOVE_ITEM SOURCES "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
     list(TRANSFORM ARG_DEPENDS PREPEND grapevine_ OUTPUT_VARIABLE depends)
     list(TRANSFORM ARG_EXTERNAL PREPEND grapevine_external_ OUTPUT_VARIABLE external)
     grapevine_library(grapevine_${name} "${SOURCES}" ${depends} ${external})
-    grapevine_library(grapevine_${name}_testing "${TESTING}" grapevine_${name})
+    list(TRANSFORM ARG_HELPERS REPLACE ".+" "grapevine_\\0_testing")
+    grapevine_library(grapevine_${name}_testing "${TESTING}" grapevine_${name} ${ARG_HELPERS})
     set_target_properties(grapevine_${name}_testing PROPERTIES EXCLUDE_FROM_ALL ON)
     grapevine_test(${name} "${TESTS}" LABELS unit ${ARG_LABELS} SHARDS "${ARG_SHARDS}" TIMEOUT "${ARG_TIMEOUT}"
         LINK grapevine_${name}_testing)
@@ -116,8 +108,7 @@ endfunction()
 
 function(grapevine_check_edges name depends external)
     foreach(dependency IN LISTS depends)
-        string(REGEX REPLACE "^services_.*" services group ${dependency})
-        if(NOT dependency IN_LIST GRAPEVINE_ALLOWED_${name} AND NOT group IN_LIST GRAPEVINE_ALLOWED_${name})
+        if(NOT dependency IN_LIST GRAPEVINE_ALLOWED_${name})
             message(FATAL_ERROR "layer '${name}' must not depend on '${dependency}': no such edge in cmake/Layers.cmake")
         endif()
     endforeach()
@@ -128,9 +119,17 @@ function(grapevine_check_edges name depends external)
     endforeach()
 endfunction()
 
-# Sorts a folder's sources by purpose into SOURCES, TESTS, TESTING, FUZZERS and BENCHES of the caller.
+# Sorts a folder's sources, without those of the layers inside it, into SOURCES, TESTS, TESTING, FUZZERS and BENCHES of the caller.
 function(grapevine_sources folder)
     file(GLOB_RECURSE all CONFIGURE_DEPENDS "${folder}/*.cpp")
+    foreach(layer IN LISTS GRAPEVINE_LAYERS)
+        set(inner "${PROJECT_SOURCE_DIR}/${GRAPEVINE_DIR_${layer}}")
+        cmake_path(IS_PREFIX folder "${inner}" is_inside)
+        if(is_inside AND NOT inner STREQUAL folder)
+            file(GLOB_RECURSE others "${inner}/*.cpp")
+            list(REMOVE_ITEM all ${others})
+        endif()
+    endforeach()
     foreach(kind IN ITEMS TESTS:_test TESTING:_testing FUZZERS:_fuzz BENCHES:_bench)
         string(REGEX MATCH "^([A-Z]+):(.*)$" _ "${kind}")
         set(found "${all}")

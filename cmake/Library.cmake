@@ -1,12 +1,10 @@
-# The installable library: every layer up to src/capi in one shared object that shows only the public headers'
+# The installable library: every layer up to src/api/c in one shared object that shows only the public headers'
 # classes, with a CMake package, a pkg-config file and the headers.
 include(CMakePackageConfigHelpers)
 
 set(library_objects "")
 set(library_external "")
-set(library_layers ${GRAPEVINE_ALLOWED_grapevine} grapevine capi)
-list(REMOVE_ITEM library_layers services)
-list(APPEND library_layers services_common ${GRAPEVINE_SERVICES})
+set(library_layers ${GRAPEVINE_ALLOWED_capi} capi)
 foreach(layer IN LISTS library_layers)
     get_target_property(kind grapevine_${layer} TYPE)
     if(kind STREQUAL "STATIC_LIBRARY")

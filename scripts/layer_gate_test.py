@@ -22,12 +22,12 @@ def configure(edges):
 
 class LayerGate(unittest.TestCase):
     def test_allowed(self):
-        self.assertEqual(configure('membership "base;wire" ""').returncode, 0)
+        self.assertEqual(configure('membership "base;kernel_wire" ""').returncode, 0)
         self.assertEqual(configure('quic "base" "ngtcp2"').returncode, 0)
 
     def test_refused_layer(self):
-        for edges in ('membership "broadcast" ""', 'quic "node" ""', 'sim "io" ""', 'base "wire" ""',
-                      'command "sim" ""', 'command "chaos" ""', 'command "console" ""', 'command "tools" ""'):
+        for edges in ('membership "broadcast" ""', 'quic "node" ""', 'sim "platform" ""', 'base "net_wire" ""',
+                      'cli "sim" ""', 'cli "chaos" ""', 'cli "console" ""', 'cli "tools" ""'):
             with self.subTest(edges=edges):
                 result = configure(edges)
                 self.assertNotEqual(result.returncode, 0)
@@ -36,7 +36,7 @@ class LayerGate(unittest.TestCase):
     def test_the_kernel_knows_no_service_and_no_service_another(self):
         self.assertEqual(configure('services_delivery "transport;services_common" ""').returncode, 0)
         for edges in ('node "services_common" ""', 'transport "services_delivery" ""', 'node "delivery" ""',
-                      'services_delivery "services_lookup" ""', 'services_watch "stack" ""'):
+                      'services_delivery "services_fabric" ""', 'services_fabric "stack" ""'):
             with self.subTest(edges=edges):
                 self.assertIn('must not depend on', configure(edges).stderr)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the public operations of a node with the table of the simulator's workload (sim/workload_operations.cpp).
+"""Compares the public operations of a node with the table of the simulator's workload (tools/sim/workload_operations.cpp).
 
 Runs in each build, which fails where an operation is missing in the table or the table names one that
 does not exist. An operation is written Class::name; where a class has several of one name, the type of the first
@@ -76,7 +76,7 @@ def faults(table, headers):
                 for operation in operations_in(without_comments(text), name)]
     named = named_in(table)
     lines = [f'{operation}: a public operation that no workload uses. Add it to the table of '
-             'sim/workload_operations.cpp' for operation in declared if operation not in named]
+             'tools/sim/workload_operations.cpp' for operation in declared if operation not in named]
     lines += [f'{operation}: is in the table, and no public operation has this name'
               for operation in sorted(named - set(declared))]
     if not declared:

@@ -11,9 +11,9 @@ sys.dont_write_bytecode = True
 import operations_check  # noqa: E402
 
 ROOT = Path(__file__).resolve().parent.parent
-TABLE = ROOT / 'sim/workload_operations.cpp'
-HEADERS = [ROOT / 'src/stack/stack.hpp', ROOT / 'include/grapevine/node.hpp', ROOT / 'include/grapevine/endpoint.hpp',
-           *ROOT.glob('src/services/*/*.hpp')]
+TABLE = ROOT / 'tools/sim/workload_operations.cpp'
+HEADERS = [ROOT / 'src/host/stack/stack.hpp', ROOT / 'include/grapevine/node.hpp', ROOT / 'include/grapevine/endpoint.hpp',
+           *ROOT.glob('src/services/*/*.hpp'), *ROOT.glob('src/services/fabric/*/*.hpp')]
 
 HEADER = '''
 class Stack {

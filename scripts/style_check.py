@@ -25,15 +25,13 @@ FUNCTION_LINES_MAX = 70
 LINE_COLUMNS_MAX = 120
 README_LINES_MAX = 40
 
-CODE_FOLDERS = ('src', 'sim', 'include', 'tests', 'bench', 'examples', 'cmake', 'interop')
+CODE_FOLDERS = ('src', 'tools', 'include', 'tests', 'bench', 'examples', 'cmake', 'interop')
 SKIPPED_FOLDERS = {'.git', 'build', 'node_modules', 'target', '__pycache__', '.cache'}
 TEXT_SUFFIXES = {'.cpp', '.hpp', '.c', '.h', '.md', '.cmake', '.txt', '.json', '.toml', '.py', '.sh', '.rs', '.js', '.mjs', '.ts',
                  '.in', '.yml', '.yaml', '.lock', ''}
-SANS_IO = {'base', 'wire', 'telemetry', 'membership', 'broadcast', 'directory', 'admission', 'fabric', 'delivery',
-           'paths', 'relay', 'quic', 'node', 'transport', 'services', 'stack', 'sim', 'chaos'}
-PROGRAMS = {'node_types', 'command', 'tools'}
-OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'grapevine', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
-EDGE = PROGRAMS | {'io', 'cli', 'grapevine', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
+PROGRAMS = {'node_types', 'cli', 'tools'}
+OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'api', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
+EDGE = PROGRAMS | {'platform', 'host', 'toolkit', 'api', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
 
 
 # Where a file exists to do what its layer otherwise must not.
@@ -63,7 +61,7 @@ BANNED = (
     banned('clock', r'\b(?:system_clock|high_resolution_clock|steady_clock::now|clock_gettime|gettimeofday)\b',
            'take base::TimePoint now as an argument', EDGE),
     banned('random', r'\b(?:s?rand\s*\(|std::random_device\b|std::mt19937)',
-           'take base::Rng& through the constructor', PROGRAMS | {'io'}),
+           'take base::Rng& through the constructor', PROGRAMS | {'platform', 'host'}),
     banned('thread', r'\bstd::(?:j?thread|mutex|recursive_mutex|shared_mutex|condition_variable|async|atomic)\b',
            'a sans-IO layer has no threads', EDGE),
     banned('log', r'\b(?:spdlog::|std::(?:cout|cerr|clog)\b|(?:f|v|vf)?printf\s*\()',
@@ -95,12 +93,27 @@ class Tree:
         self.root = Path(root).resolve()
         self.findings = []
         self.warnings = []
-        self.allowed = self._read_layers()
+        self.layers, self.allowed = {}, {}  # By folder; by layer.
+        self._read_layers()
 
     def _read_layers(self):
         text = (self.root / 'cmake' / 'Layers.cmake').read_text(encoding='utf-8')
-        entries = re.findall(r'^set\(GRAPEVINE_ALLOWED_(\w+)([^)]*)\)', text, re.MULTILINE)
-        return {name: set(rest.split()) for name, rest in entries}
+        for name, folder, above in re.findall(r'^grapevine_place\((\w+) ([\w/]+)(?: ABOVE ([a-z_ ]+))?', text, re.MULTILINE):
+            self.layers[folder] = name
+            self.allowed[name] = {name}.union(*(self.allowed[below] for below in above.split()))
+
+    def layer_of(self, relative):
+        """That of the innermost folder of the table, or of a service. Otherwise the first folder."""
+        for folder in relative.parents:
+            if folder.as_posix() in self.layers:
+                return self.layers[folder.as_posix()]
+            if folder.parent.as_posix() == 'src/services':
+                return 'services_' + folder.name
+        return {'include': 'public'}.get(relative.parts[0], relative.parts[0])
+
+    def may_use(self, layer, other):
+        allowed = self.allowed.get('services_common' if layer.startswith('services_') else layer, set())
+        return other == layer or other in allowed or (other.startswith('services_') and 'stack' in allowed)
 
     def files(self):
         for folder, names, files in os.walk(self.root):
@@ -123,7 +136,7 @@ class Source:
         self.lines = self.text.splitlines()
         self.code = style_lexer.code_only(self.text)
         self.name = path.relative_to(tree.root).as_posix()
-        self.layer = layer_of(path.relative_to(tree.root))
+        self.layer = tree.layer_of(path.relative_to(tree.root))
         self.is_header = path.suffix == '.hpp'
 
     def excuses(self, line, rule):
@@ -132,13 +145,6 @@ class Source:
             return True
         nearby = self.lines[max(0, line - 2):line]
         return any(re.search(rf'// style: allow {rule}, because \S', text) for text in nearby)
-
-
-def layer_of(relative):
-    parts = relative.parts
-    if parts[0] == 'src' and len(parts) > 2:
-        return parts[1]
-    return {'include': 'public'}.get(parts[0], parts[0])
 
 
 def check_lengths(tree, source):
@@ -208,26 +214,19 @@ def public_complaint(source, name):
 
 
 def layer_complaint(tree, source, name):
-    first = name.split('/')[0]
     if source.layer == 'public' and (tree.root / 'include' / name).exists():
         return None
     if source.layer in ('public', 'examples'):
         return f'only <grapevine/...> and libraries here, not "{name}"'
     if '/' not in name or name.startswith('.'):
         return f'write the full path from src/, not "{name}"'
-    if source.layer == 'services':
-        own, other = source.name.split('/')[2], name.split('/')[1]
-        if first == 'services' and other not in (own, 'common'):
-            return f'service {own} must not include service {other}; use an interface of services/common'
-        if first != 'services' and first not in tree.allowed['service']:
-            return f'a service must not include layer {first}'
+    if source.layer in ('tests', 'bench', 'cmake', 'interop'):
         return None
-    if source.layer in ('tests', 'bench', 'cmake', 'interop') or first == source.layer:
-        return None
-    if first not in tree.allowed and first != 'services':
+    other = tree.layer_of(Path(name if name.startswith('tools/') else 'src/' + name))
+    if other == 'src':
         return f'"{name}" is in no layer of cmake/Layers.cmake; libraries take <...>'
-    if first not in tree.allowed.get(source.layer, set()):
-        return f'layer {source.layer} must not include layer {first}'
+    if not tree.may_use(source.layer, other):
+        return f'layer {source.layer} must not include layer {other}'
     return None
 
 
@@ -282,8 +281,8 @@ def check_file(tree, path):
 def check_tree(tree):
     for path in tree.files():
         check_file(tree, path)
-    layers = sorted(path for path in (tree.root / 'src').glob('*') if path.is_dir())
-    for folder in layers + [tree.root / 'sim']:
+    folders = {tree.root / folder for folder in tree.layers if not folder.endswith('/wire')}
+    for folder in sorted(folders | set((tree.root / 'src').glob('*/'))):
         check_readme(tree, folder)
 
 

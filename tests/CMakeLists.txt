@@ -5,7 +5,7 @@ grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
 # Programs that tests start: tests_NAME. Scripts that measure use them, too.
 set(nodes attacker stream_node)
 set(attacker_links grapevine_sim)
-set(stream_node_links grapevine_grapevine)
+set(stream_node_links grapevine_api)
 set(only_on_demand EXCLUDE_FROM_ALL)
 if(GRAPEVINE_TESTS)
     set(only_on_demand "")

@@ -1,8 +1,8 @@
 // Attacks real nodes on this machine, over real sockets, under many keys. tests/attacks.py runs it.
 //   tests_attacker ATTACK MESH KEYS ACTS_PER_SECOND NETWORKS SECONDS THIRD_PARTY TICKET...
 //
-// sim/attacks.cpp lists the attacks. Each key has a socket of its own, at 127.1.N.1 with N below NETWORKS. An act dials
-// a node if the key has no connection with it, and otherwise does what the attack is about. At the end, or after
+// tools/sim/attacks.cpp lists the attacks. Each key has a socket of its own, at 127.1.N.1 with N below NETWORKS. An act
+// dials a node if the key has no connection with it, and otherwise does what the attack is about. At the end, or after
 // SIGTERM, the program prints {"acts":..,"bytes_sent":..}. It sends to loopback addresses only.
 
 #include <netinet/in.h>
@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
-#include "sim/hostile_peer.hpp"
+#include "tools/sim/hostile_peer.hpp"
 
 namespace {
 

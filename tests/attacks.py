@@ -25,7 +25,7 @@ from closed_support import Closed
 
 NODES = 9
 EVENTS = 70
-SETTLED_S = 6  # Above kProtectedAfter of src/membership/eviction.hpp.
+SETTLED_S = 6  # Above kProtectedAfter of src/kernel/membership/eviction.hpp.
 KILL_EVERY_S = 5
 # Keys and acts a second at strength 1, and whether the mesh is closed.
 ATTACKS = {

@@ -1,5 +1,5 @@
-"""Builds the network of a case of `grapevine sim reach` in the NAT lab, with real nodes. sim/reach_case.hpp describes the
-features, and sim/reach_trial.hpp the invariants."""
+"""Builds the network of a case of `grapevine sim reach` in the NAT lab, with real nodes. tools/sim/reach_case.hpp describes the
+features, and tools/sim/reach_trial.hpp the invariants."""
 
 import concurrent.futures
 import json

@@ -104,5 +104,5 @@ def wire():
     for title, names in WIRE.items():
         yield f"## {title}"
         for name in names.split():
-            comment = re.search(r"(^//.*\n)+", (ROOT / f"src/wire/{name}.hpp").read_text(), re.MULTILINE)[0]
+            comment = re.search(r"(^//.*\n)+", next(ROOT.glob(f"src/**/wire/{name}.hpp")).read_text(), re.MULTILINE)[0]
             yield f"### {name}\n\n```text\n{re.sub(r'(?m)^// ?', '', comment)}```"

@@ -71,7 +71,7 @@ extern template struct Id<TopicTag>;
 extern template struct Id<MessageTag>;
 
 // Mixed into each IdHash, so that hash tables have another order. Nothing may depend on that order: the simulator runs
-// seeds with two values and compares (sim/workload_process.hpp). 0 in every real process.
+// seeds with two values and compares (tools/sim/workload_process.hpp). 0 in every real process.
 inline std::uint64_t id_hash_salt = 0;
 
 // For unordered look-up only (never iterated): ids are uniformly distributed, so eight bytes are a hash.

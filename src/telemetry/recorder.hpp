@@ -54,7 +54,7 @@ struct RecorderConfig {
     std::size_t spans_max = 2048;  // OTEL_BSP_MAX_QUEUE_SIZE; finished spans that wait.
     std::size_t logs_max = 2048;   // OTEL_BLRP_MAX_QUEUE_SIZE
     // What those may occupy, packed: a node whose receiver is away for hours keeps to its memory all the same. A queue
-    // size that was asked for brings its memory with it (io/telemetry/otel_environment.cpp). Some 850 spans of a mesh
+    // size that was asked for brings its memory with it (host/telemetry/otel_environment.cpp). Some 850 spans of a mesh
     // and 250 log records.
     std::size_t spans_bytes_max = 256 * 1024;
     std::size_t logs_bytes_max = 64 * 1024;
@@ -154,7 +154,7 @@ public:
     // The same of a span that is over, and was on this node's clock.
     [[nodiscard]] base::TraceContext outgoing(const base::TraceContext& context) const { return leaving(context, 0); }
 
-    // Kept for export if wanted; printing is the log's own affair (io/log/log.hpp).
+    // Kept for export if wanted; printing is the log's own affair (platform/log/log.hpp).
     void log(LogRecord record);
 
     [[nodiscard]] std::uint64_t unix_ns() const { return clock_.unix_ns(); }

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { Fabric } from '../fixture/sim.mjs';
 import { services } from '../fixture/telemetry.mjs';
 
-const schema = JSON.parse(readFileSync('../src/console/openapi.json', 'utf8'));
+const schema = JSON.parse(readFileSync('../tools/console/openapi.json', 'utf8'));
 const ajv = new Ajv2020.default({ strict: false });
 ajv.addSchema(schema, 'api');
 

@@ -1,1 +1,1 @@
-grapevine_layer(services_admission DEPENDS services_common)
+grapevine_layer(services_admission DEPENDS services_common admission)

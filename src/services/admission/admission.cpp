@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "admission/calendar.hpp"
 #include "base/overloaded.hpp"
-#include "wire/join_token.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/wire/join_token.hpp"
 
 namespace grapevine::services {
 

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/token_bucket.hpp"
-#include "node/kernel.hpp"
+#include "kernel/node/kernel.hpp"
 #include "services/admission/mesh_admission.hpp"
+#include "services/admission/wire/admission.hpp"
+#include "services/admission/wire/admission_messages.hpp"
 #include "services/common/credentials.hpp"
-#include "wire/admission.hpp"
-#include "wire/admission_messages.hpp"
 
 namespace grapevine::services {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "admission/calendar.hpp"
 #include "base/overloaded.hpp"
+#include "services/admission/core/calendar.hpp"
 
 namespace grapevine::services {
 

@@ -1,7 +1,8 @@
 #pragma once
 
-// Keeps the roster of a closed mesh (admission/roster.hpp), and on an issuer makes and redeems invitations, renews
-// tickets and signs records (admission/issuer.hpp). docs/design/0012-issuers.md gives the reasons.
+// Keeps the roster of a closed mesh (services/admission/core/roster.hpp), and on an issuer makes and redeems
+// invitations, renews tickets and signs records (services/admission/core/issuer.hpp). docs/design/0012-issuers.md gives
+// the reasons.
 //
 // Rules
 //  1. A node without a valid ticket gets no session. Its hello shows its application or its expired ticket, and the
@@ -14,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "admission/issuer.hpp"
 #include "services/admission/admission.hpp"
+#include "services/admission/core/issuer.hpp"
 #include "services/admission/record_exchange.hpp"
 #include "services/admission/store.hpp"
 

@@ -1,6 +1,6 @@
 // Issuing: the answers to nodes that ask for a ticket.
 
-#include "admission/calendar.hpp"
+#include "services/admission/core/calendar.hpp"
 #include "services/admission/issuing.hpp"
 
 namespace grapevine::services {

@@ -4,10 +4,10 @@
 #include <utility>
 #include <variant>
 
-#include "admission/calendar.hpp"
-#include "admission/examination.hpp"
-#include "admission/roster.hpp"
-#include "wire/join_token.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/core/examination.hpp"
+#include "services/admission/core/roster.hpp"
+#include "services/admission/wire/join_token.hpp"
 
 namespace grapevine::services {
 

@@ -41,17 +41,17 @@
 #include <string_view>
 #include <vector>
 
-#include "admission/gatekeeper.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
-#include "directory/directory_types.hpp"
-#include "fabric/fabric_types.hpp"
-#include "node/node_types.hpp"
+#include "kernel/directory/directory_types.hpp"
+#include "kernel/node/node_types.hpp"
+#include "kernel/wire/gossip.hpp"
+#include "kernel/wire/mesh.hpp"
 #include "services/admission/admission_events.hpp"
-#include "wire/gossip.hpp"
-#include "wire/mesh.hpp"
+#include "services/admission/core/gatekeeper.hpp"
+#include "services/fabric/core/fabric_types.hpp"
 
 namespace grapevine::services {
 

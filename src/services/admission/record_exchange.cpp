@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "wire/postcard.hpp"
+#include "base/wire/postcard.hpp"
 
 namespace grapevine::services {
 

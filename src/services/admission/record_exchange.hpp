@@ -1,11 +1,12 @@
 #pragma once
 
-// Spreads the records of a closed mesh (admission/records.hpp), and keeps them over a restart.
+// Spreads the records of a closed mesh (services/admission/core/records.hpp), and keeps them over a restart.
 //
 // Rules
 //  1. A record that begins at this node is broadcast on the mesh's topic.
-//  2. On each new session, members compare fingerprints and send what the other lacks (wire/admission_messages.hpp).
-//     That repairs what gossip has missed. A node that learns something this way offers it to its neighbours.
+//  2. On each new session, members compare fingerprints and send what the other lacks
+//     (services/admission/wire/admission_messages.hpp). That repairs what gossip has missed. A node that learns
+//     something this way offers it to its neighbours.
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.

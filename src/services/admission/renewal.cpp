@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "admission/calendar.hpp"
+#include "services/admission/core/calendar.hpp"
 
 namespace grapevine::services {
 

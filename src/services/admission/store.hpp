@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-#include "node/node_types.hpp"
+#include "kernel/node/node_types.hpp"
 #include "services/admission/admission_events.hpp"
 
 namespace grapevine::services {

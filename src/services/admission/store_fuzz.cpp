@@ -1,9 +1,9 @@
 // The files of members, invitations and records: any bytes are decoded or refused, and what is decoded survives its
 // encoding.
 
-#include "admission/invitations.hpp"
-#include "admission/roster.hpp"
 #include "base/assert.hpp"
+#include "services/admission/core/invitations.hpp"
+#include "services/admission/core/roster.hpp"
 #include "services/admission/record_exchange.hpp"
 
 using namespace grapevine;

@@ -11,9 +11,9 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
-#include "fabric/fabric_types.hpp"
-#include "wire/digest.hpp"
-#include "wire/mesh_record.hpp"
+#include "kernel/wire/digest.hpp"
+#include "services/admission/wire/mesh_record.hpp"
+#include "services/fabric/core/fabric_types.hpp"
 
 namespace grapevine::services {
 

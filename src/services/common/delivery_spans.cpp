@@ -1,6 +1,6 @@
 #include "services/common/delivery_spans.hpp"
 
-#include "paths/relay_addrs.hpp"
+#include "net/paths/relay_addrs.hpp"
 
 namespace grapevine::services {
 

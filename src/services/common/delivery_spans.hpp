@@ -27,12 +27,12 @@
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
-#include "delivery/delivery_types.hpp"
-#include "fabric/query.hpp"
-#include "node/tracer.hpp"
+#include "kernel/node/tracer.hpp"
+#include "kernel/wire/resolve.hpp"
+#include "services/delivery/core/delivery_types.hpp"
+#include "services/fabric/core/query.hpp"
+#include "services/topics/wire/event_batch.hpp"
 #include "telemetry/recorder.hpp"
-#include "wire/event_batch.hpp"
-#include "wire/resolve.hpp"
 
 namespace grapevine::services {
 

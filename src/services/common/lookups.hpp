@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/ids.hpp"
-#include "fabric/backbone.hpp"
-#include "fabric/query.hpp"
+#include "services/fabric/core/backbone.hpp"
+#include "services/fabric/core/query.hpp"
 
 namespace grapevine::services {
 

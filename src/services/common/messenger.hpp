@@ -10,9 +10,9 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
-#include "delivery/delivery_types.hpp"
-#include "node/exchange.hpp"
-#include "wire/delivery.hpp"
+#include "kernel/node/exchange.hpp"
+#include "services/delivery/core/delivery_types.hpp"
+#include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services {
 

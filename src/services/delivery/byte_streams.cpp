@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "wire/event_holders.hpp"
+#include "services/topics/wire/event_holders.hpp"
 
 namespace grapevine::services {
 

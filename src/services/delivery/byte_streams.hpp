@@ -9,8 +9,8 @@
 //  2. Until it is open, a stream is treated as a message by the outbox and the inbox, which decide its outcome. If it
 //     is abandoned before that, its QUIC stream ends, and the outbox is told so that it can free its window.
 //  3. Flow control is QUIC's. Received bytes are credited when the application has consumed them, and write() takes
-//     what fits into the send buffer. The application's streams are isolated (transport/streams.hpp), so they hold up
-//     nothing else, and outlive an outage. Those to reserved names are not: their services rather go elsewhere.
+//     what fits into the send buffer. The application's streams are isolated (kernel/transport/streams.hpp), so they
+//     hold up nothing else, and outlive an outage. Those to reserved names are not: their services rather go elsewhere.
 //  4. The application sees exactly one end of an open stream: when both sides have finished, when either resets it,
 //     when its session ends, or when the node leaves. A session with an open stream is not idle.
 //  5. At most kByteStreamsOfPeer per peer, and kByteStreamsMax in all, are not closed yet. Further ones get `busy`.
@@ -28,11 +28,11 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "delivery/delivery_types.hpp"
 #include "services/delivery/carrier_table.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_effects.hpp"
 #include "services/delivery/delivery_events.hpp"
-#include "wire/delivery.hpp"
+#include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services {
 

@@ -16,11 +16,11 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "kernel/transport/held_bytes.hpp"
+#include "kernel/transport/streams.hpp"
 #include "services/delivery/delivery_effects.hpp"
+#include "services/delivery/wire/delivery.hpp"
 #include "telemetry/ledger.hpp"
-#include "transport/held_bytes.hpp"
-#include "transport/streams.hpp"
-#include "wire/delivery.hpp"
 
 namespace grapevine::services {
 

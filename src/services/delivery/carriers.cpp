@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
-#include "wire/event_holders.hpp"
-#include "wire/names.hpp"
+#include "kernel/wire/names.hpp"
+#include "services/topics/wire/event_holders.hpp"
 
 namespace grapevine::services {
 

@@ -8,12 +8,12 @@
 #include <map>
 #include <set>
 
+#include "kernel/transport/streams.hpp"
 #include "services/delivery/byte_streams.hpp"
 #include "services/delivery/delivery.hpp"
 #include "services/delivery/delivery_streams.hpp"
 #include "services/delivery/local_streams.hpp"
 #include "services/delivery/payload_streams.hpp"
-#include "transport/streams.hpp"
 
 namespace grapevine::services {
 

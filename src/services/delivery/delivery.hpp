@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/kernel.hpp"
+#include "kernel/node/kernel.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/common/lookups.hpp"
 #include "services/common/messenger.hpp"

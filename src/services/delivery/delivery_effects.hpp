@@ -8,10 +8,10 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
-#include "delivery/delivery_types.hpp"
-#include "quic/quic_types.hpp"
+#include "net/quic/quic_types.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_events.hpp"
-#include "wire/delivery.hpp"
+#include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services {
 

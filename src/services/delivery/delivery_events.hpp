@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "base/bytes.hpp"
-#include "delivery/delivery_types.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 
 namespace grapevine::services {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Carries small messages and their outcomes (wire/delivery.hpp) on sessions of the mesh protocol.
+// Carries small messages and their outcomes (services/delivery/wire/delivery.hpp) on sessions of the mesh protocol.
 //
 // Rules
 //  1. Messages to a peer use one stream, on a session that we dialled. It begins with the first message, and outcomes
@@ -25,11 +25,11 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
-#include "delivery/delivery_types.hpp"
+#include "kernel/transport/held_bytes.hpp"
+#include "kernel/transport/streams.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_effects.hpp"
-#include "transport/held_bytes.hpp"
-#include "transport/streams.hpp"
-#include "wire/delivery.hpp"
+#include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services {
 

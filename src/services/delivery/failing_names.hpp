@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "delivery/delivery_types.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 
 namespace grapevine::services {
 

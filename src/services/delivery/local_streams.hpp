@@ -14,7 +14,7 @@
 #include <set>
 
 #include "base/result.hpp"
-#include "delivery/delivery_types.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_effects.hpp"
 #include "services/delivery/delivery_events.hpp"
 #include "telemetry/ledger.hpp"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "wire/event_holders.hpp"
-#include "wire/names.hpp"
-#include "wire/watch.hpp"
+#include "kernel/wire/names.hpp"
+#include "services/fabric/wire/watch.hpp"
+#include "services/topics/wire/event_holders.hpp"
 
 namespace grapevine::services {
 

@@ -28,9 +28,9 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
-#include "delivery/inbox.hpp"
-#include "delivery/outbox.hpp"
-#include "directory/directory.hpp"
+#include "kernel/directory/directory.hpp"
+#include "services/delivery/core/inbox.hpp"
+#include "services/delivery/core/outbox.hpp"
 
 namespace grapevine::services {
 

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/node.hpp"
+#include "kernel/node/node.hpp"
 #include "services/delivery/delivery.hpp"
 #include "services/delivery/mesh_delivery.hpp"
 

@@ -28,10 +28,10 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "delivery/delivery_types.hpp"
 #include "services/delivery/carrier_table.hpp"
+#include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_effects.hpp"
-#include "wire/delivery.hpp"
+#include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services {
 

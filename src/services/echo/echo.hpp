@@ -7,7 +7,7 @@
 #include <list>
 #include <map>
 
-#include "transport/streams.hpp"
+#include "kernel/transport/streams.hpp"
 
 namespace grapevine::services {
 

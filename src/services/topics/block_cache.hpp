@@ -8,7 +8,7 @@
 #include <ranges>
 #include <utility>
 
-#include "wire/event_files.hpp"
+#include "services/topics/wire/event_files.hpp"
 
 namespace grapevine::services::topics {
 

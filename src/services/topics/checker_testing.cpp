@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hashes.hpp"
-#include "wire/event_cursor.hpp"
+#include "services/topics/wire/event_cursor.hpp"
 
 namespace grapevine::services::topics {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "wire/event_batch.hpp"
+#include "services/topics/wire/event_batch.hpp"
 
 namespace grapevine::services::topics {
 

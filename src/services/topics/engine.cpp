@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "wire/digest.hpp"
+#include "kernel/wire/digest.hpp"
 
 namespace grapevine::services::topics {
 

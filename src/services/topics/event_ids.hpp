@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/time.hpp"
-#include "wire/event_runs.hpp"
+#include "services/topics/wire/event_runs.hpp"
 
 namespace grapevine::services::topics {
 

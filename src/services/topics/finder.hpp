@@ -1,7 +1,7 @@
 #pragma once
 
-// Finds the holders of logs in other meshes, and on a gateway answers those who look for them (wire/event_holders.hpp).
-// Nothing is periodic, and no connection is kept:
+// Finds the holders of logs in other meshes, and on a gateway answers those who look for them
+// (services/topics/wire/event_holders.hpp). Nothing is periodic, and no connection is kept:
 //
 //  1. A mesh's summary has the tenants of its holders, and a version of their list.
 //  2. A gateway's digest has a version of all these summaries. When it changes, a node that reads anything asks that
@@ -16,12 +16,12 @@
 #include <optional>
 #include <string>
 
-#include "node/kernel.hpp"
+#include "kernel/node/kernel.hpp"
 #include "services/common/credentials.hpp"
 #include "services/common/lookups.hpp"
 #include "services/common/messenger.hpp"
 #include "services/topics/engine.hpp"
-#include "wire/event_holders.hpp"
+#include "services/topics/wire/event_holders.hpp"
 
 namespace grapevine::services::topics {
 

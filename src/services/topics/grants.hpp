@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "services/admission/wire/admission.hpp"
 #include "services/common/credentials.hpp"
 #include "services/topics/port.hpp"
-#include "wire/admission.hpp"
 
 namespace grapevine::services::topics {
 

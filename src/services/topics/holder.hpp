@@ -1,7 +1,7 @@
 #pragma once
 
-// Serves this node's logs to readers (wire/event_frames.hpp). holder.cpp handles links and listings, and
-// holder_reads.cpp sends the batches.
+// Serves this node's logs to readers (services/topics/wire/event_frames.hpp). holder.cpp handles links and listings,
+// and holder_reads.cpp sends the batches.
 //
 // Rules
 //  1. A reader needs the right to all of its patterns, and learns only of logs and topics that match them.

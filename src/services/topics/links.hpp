@@ -12,7 +12,7 @@
 #include <set>
 
 #include "services/topics/port.hpp"
-#include "wire/event_frames.hpp"
+#include "services/topics/wire/event_frames.hpp"
 
 namespace grapevine::services::topics {
 

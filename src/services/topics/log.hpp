@@ -1,6 +1,6 @@
 #pragma once
 
-// One log as a node holds it: its segments (wire/event_files.hpp), and which of them has which events.
+// One log as a node holds it: its segments (services/topics/wire/event_files.hpp), and which of them has which events.
 //
 // Segments overlap where a keeper has fetched again what one of them lacks. The *extents* do not: they say for each
 // event from which segment it is served.
@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "wire/event_files.hpp"
-#include "wire/event_frames.hpp"
+#include "services/topics/wire/event_files.hpp"
+#include "services/topics/wire/event_frames.hpp"
 
 namespace grapevine::services::topics {
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "services/admission/wire/admission.hpp"
 #include "services/topics/topic_types.hpp"
-#include "wire/admission.hpp"
-#include "wire/event_batch.hpp"
+#include "services/topics/wire/event_batch.hpp"
 
 namespace grapevine::services::topics {
 

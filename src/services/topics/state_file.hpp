@@ -25,7 +25,7 @@
 
 #include "base/rng.hpp"
 #include "services/topics/port.hpp"
-#include "wire/event_files.hpp"
+#include "services/topics/wire/event_files.hpp"
 
 namespace grapevine::services::topics {
 

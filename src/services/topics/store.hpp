@@ -1,7 +1,7 @@
 #pragma once
 
-// The logs that a node holds: its own, and the copies that it keeps. wire/event_files.hpp describes their files. The
-// layout follows Kafka's log, without the index files: segments are small enough to be scanned.
+// The logs that a node holds: its own, and the copies that it keeps. services/topics/wire/event_files.hpp describes
+// their files. The layout follows Kafka's log, without the index files: segments are small enough to be scanned.
 //
 // Writing (store.cpp)
 //  1. A batch can be read as soon as it is appended, from memory until it is written.

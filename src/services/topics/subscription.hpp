@@ -34,7 +34,7 @@
 #include "base/rng.hpp"
 #include "services/topics/sources.hpp"
 #include "services/topics/state_file.hpp"
-#include "wire/event_cursor.hpp"
+#include "services/topics/wire/event_cursor.hpp"
 
 namespace grapevine::services::topics {
 

@@ -8,11 +8,11 @@
 #include <optional>
 #include <set>
 
+#include "kernel/transport/streams.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/topics/engine.hpp"
 #include "services/topics/finder.hpp"
 #include "services/topics/grants.hpp"
-#include "transport/streams.hpp"
 
 namespace grapevine::services {
 

@@ -1,1 +1,0 @@
-grapevine_layer(admission DEPENDS base wire telemetry)

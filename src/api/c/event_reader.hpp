@@ -1,0 +1,62 @@
+#pragma once
+
+// One subscription, turned from a callback into reads. A read takes many items at once, and the application may stop
+// after any of them, so this also makes the cursor for a part of the last read.
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/c/operation.hpp"
+#include "services/topics/wire/event_cursor.hpp"
+
+namespace grapevine::capi {
+
+// Where the events of a log begin that the application has not taken. Without a position, it is a gap.
+struct Untaken {
+    wire::LogId log;
+    std::optional<wire::Position> first;
+};
+// The cursor `after` without these, and without what it has read behind them since the earlier cursor `before`.
+[[nodiscard]] wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::vector<Untaken>& untaken);
+
+struct ReadOptions : SubscribeOptions {
+    bool is_packed = false;
+};
+
+class EventReader {
+public:
+    // Throws what Node::subscribe() refuses.
+    EventReader(Node& node, Reporter& reporter, std::string pattern, const ReadOptions& options);
+
+    void read(OperationPtr operation);
+    void on_node_gone() { read_.reset(); }
+    [[nodiscard]] std::string cursor(std::uint64_t count) const;
+    [[nodiscard]] std::vector<Item> waiting_for() const;
+
+private:
+    // Successive items of the last read. They are ascending events of one log, a gap, or neither if `publisher` is
+    // empty.
+    struct Run {
+        std::string publisher, tenant;
+        std::vector<Position> positions;
+        bool is_gap = false;
+    };
+
+    void complete_read();
+    static void note(std::vector<Run>& runs, const Item& item);
+    // False: it needs an item of its own.
+    [[nodiscard]] static bool pack_into(Item& item, const Event& event);
+
+    Reporter& reporter_;
+    std::string pattern_;
+    bool is_packed_;
+    std::unique_ptr<Subscription> subscription_;
+    OperationPtr read_;
+    std::string cursor_before_, cursor_after_;  // The last read.
+    std::uint64_t count_before_ = 0, count_after_ = 0;
+    std::vector<Run> runs_;
+};
+
+}  // namespace grapevine::capi

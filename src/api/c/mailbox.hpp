@@ -1,0 +1,100 @@
+#pragma once
+
+// All that a node's thread and the application's threads share, under one mutex: commands for the node, items for the
+// application, and which handles are open. Every function is safe from any thread.
+//
+// The queue is bounded without ever making the node's thread wait:
+//
+//  1. An operation is charged from its submission until its DONE is received. Beyond its lane's limit it is refused.
+//  2. Changes and the log are dropped beyond their limit, and one LOST says so.
+//  3. A service hands over only so many messages at a time, and those whose deadline has passed are removed.
+
+#include <array>
+#include <deque>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+#include "api/c/item.hpp"
+#include "platform/files/fd.hpp"
+
+namespace grapevine::capi {
+
+class Worker;
+using Command = std::function<void(Worker&)>;
+
+// As bits, since a function may take several.
+enum HandleKind : std::uint8_t { kStream = 1, kSubscription = 2, kOther = 4, kAnyKind = 7 };
+
+// An argument that must be an open handle.
+struct HandleUse {
+    const char* argument = "";
+    Handle handle = 0;
+    unsigned kinds = 0;  // 0: there is no such argument.
+    bool closes = false;
+};
+
+class Mailbox {
+public:
+    // `wake` makes the node's thread call take_commands(). Throws if there is no descriptor left.
+    explicit Mailbox(std::function<void()> wake);
+
+    [[nodiscard]] int descriptor() const { return ready_.get(); }
+
+    // Throws CLOSED, INVALID (another kind of handle), BUSY (a second read or write) or AGAIN, and then does nothing.
+    void submit(Command command, const Charge& charge = {}, const HandleUse& use = {});
+    // No command is accepted after this one.
+    void submit_last(Command command);
+    // Closes a message. Empty: it is not open.
+    [[nodiscard]] Answerer take_answerer(Handle message);
+    [[nodiscard]] std::vector<Item> receive();
+
+    // For the node's thread.
+    [[nodiscard]] std::vector<Command> take_commands();
+    [[nodiscard]] Handle open(HandleKind kind);
+    [[nodiscard]] bool has_room(Lane lane);
+    void put(std::vector<Item>& items);
+    // `end` has GRAPEVINE_OK if all events were handed over.
+    void note_stopped(Failure end = {GRAPEVINE_OK, ""});
+    // For any thread again.
+    [[nodiscard]] Failure end();
+
+private:
+    struct OpenHandle {
+        HandleKind kind;
+        bool is_read = false, is_written = false;
+    };
+    struct Message {
+        Item item;  // Only its answerer is left once it is received.
+        Clock::time_point deadline;
+    };
+    struct Load {
+        std::size_t count = 0, bytes = 0;
+    };
+
+    [[nodiscard]] OpenHandle* check(const HandleUse& use, Lane lane);
+    [[nodiscard]] bool fits(const Charge& charge) const;
+    void discharge(const Item& item);
+    void expire_messages(Clock::time_point now);
+    [[nodiscard]] bool has_ended() const;
+    void update_descriptor();
+
+    std::function<void()> wake_;
+    io::Fd ready_;
+    std::mutex mutex_;
+    bool is_ready_ = false, is_stopped_ = false, is_closed_ = false;
+    Failure end_{GRAPEVINE_OK, ""};
+    std::vector<Command> commands_;
+    std::deque<Item> items_;
+    std::array<Load, static_cast<std::size_t>(Lane::count_)> loads_{};
+    std::unordered_map<Handle, OpenHandle> handles_;
+    std::set<Handle> lost_;               // Watches whose LOST is in the queue; 0 stands for the log.
+    std::map<Handle, Message> messages_;  // In the order of their arrival.
+    Handle last_received_ = 0;            // Of messages.
+    Clock::time_point next_expiry_ = Clock::time_point::max();
+};
+
+}  // namespace grapevine::capi

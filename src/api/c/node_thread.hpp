@@ -1,0 +1,69 @@
+#pragma once
+
+// A node on a thread of its own, which blocks all signals. Every function is safe from any other thread, and throws
+// Failure.
+
+#include <future>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "api/c/worker.hpp"
+
+namespace grapevine::capi {
+
+class NodeThread {
+public:
+    // Returns when the node has started.
+    explicit NodeThread(const NodeSettings& settings);
+    ~NodeThread() { stop(); }
+
+    [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
+
+    // Begins an operation: `begin` is called with the worker and an OperationPtr. What it throws ends the operation.
+    template <typename Begin>
+    void begin(std::uint64_t tag, const Charge& charge, Begin begin, const HandleUse& use = {}) {
+        auto command = [tag, charge, begin = std::move(begin)](Worker& worker) mutable {
+            const auto operation = std::make_shared<Operation>(worker.reporter(), tag, charge);
+            try {
+                begin(worker, operation);
+            } catch (...) {
+                operation->fail(current_failure());
+            }
+        };
+        mailbox_.submit(std::move(command), charge, use);
+    }
+
+    // Waits for what `work` returns or throws.
+    template <typename Work>
+    auto call(Work work, const HandleUse& use = {}) {
+        // Owned by the copies of the command.
+        auto task = std::make_shared<std::packaged_task<Outcome<std::invoke_result_t<Work, Worker&>>(Worker&)>>(
+            [&work](Worker& worker) { return outcome_of([&] { return work(worker); }); });
+        auto outcome = task->get_future();
+        mailbox_.submit([task = std::move(task)](Worker& worker) { (*task)(worker); }, {}, use);
+        return value_of(outcome.get());
+    }
+
+    // Only one thread may call these two. stop() waits until the node has left.
+    void begin_to_stop();
+    void stop();
+
+private:
+    void run(const NodeSettings& settings, std::promise<Outcome<void>> started);
+    void run_commands();
+
+    Loop loop_;
+    Mailbox mailbox_;
+    Worker* worker_ = nullptr;  // For the node's thread.
+    std::thread thread_;
+};
+
+// The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED; stop_node() also throws
+// the failure of the hand-over, after it has done its work.
+[[nodiscard]] grapevine_node start_node(const NodeSettings& settings);
+// Owned by the table of nodes and by each call under way, which another thread's stop_node() may overtake.
+[[nodiscard]] std::shared_ptr<NodeThread> find_node(grapevine_node node);
+void stop_node(grapevine_node node);
+
+}  // namespace grapevine::capi

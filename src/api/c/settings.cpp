@@ -1,0 +1,99 @@
+#include "api/c/settings.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "api/c/arguments.hpp"
+#include "api/cpp/convert.hpp"
+#include "api/cpp/node_main_settings.hpp"
+#include "api/cpp/node_reload.hpp"
+#include "base/encoding.hpp"
+
+namespace grapevine::capi {
+
+namespace {
+
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+Pairs read_pairs(const std::string& argument, const char* const* texts) {
+    require(argument, texts);
+    Pairs pairs;
+    for (; *texts != nullptr; ++texts) {
+        if (pairs.size() == cli::kArgumentsMax) refuse(argument, "are too many, or do not end with NULL");
+        const std::string text = text_of(argument + "[" + std::to_string(pairs.size()) + "]", *texts);
+        const std::size_t equals = text.find('=');
+        if (equals == std::string::npos) refuse(argument, "'" + base::printable(text) + "' is not KEY=VALUE");
+        pairs.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    }
+    return pairs;
+}
+
+void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
+    const auto& table = cli::settings_table();
+    const auto* setting = std::ranges::find(table, key, &cli::Setting::key);
+    if (setting == table.end()) {
+        std::string keys;
+        for (const cli::Setting& known : table)
+            keys += (keys.empty() ? "" : ", ") + std::string(known.key);
+        refuse(base::printable(key), "is no setting; there are " + keys);
+    }
+    if (setting->arity == cli::Arity::none && value == "false") return;
+    if (setting->arity == cli::Arity::none && value != "true") refuse(key, "must be true or false");
+    flags.values[std::string(setting->name)].push_back(value);
+}
+
+// The table's errors begin with a flag, and the caller wrote a key.
+template <typename T>
+T in_terms_of_keys(base::Result<T>&& result) {
+    if (result) return std::move(*result);
+    Failure failure = failure_of(lift(result.error()));
+    const std::string first = failure.message.substr(0, failure.message.find_first_of(": "));
+    for (const cli::Setting& setting : cli::settings_table())
+        if (setting.name == first) failure.message.replace(0, first.size(), setting.key);
+    throw failure;
+}
+
+// As for a node in C++, the environment says how to log, and nothing else.
+const char* log_variable(const char* name) {
+    return std::string_view(name).starts_with("MESH_LOG") ? std::getenv(name) : nullptr;
+}
+
+}  // namespace
+
+NodeSettings read_settings(const char* const* settings) {
+    NodeSettings read;
+    cli::Parsed flags;
+    for (const auto& [key, value] : read_pairs("settings", settings))
+        if (key != "log_to")
+            add(flags, key, value);
+        else if (value == "queue" || value == "stderr")
+            read.logs_to_queue = value == "queue";
+        else
+            refuse(key, "must be stderr or queue");
+    for (const std::string key : {"mesh", "type"})
+        if (!flags.has("--" + key) && !flags.has("--token")) refuse(key, "is required");
+    const cli::Settings loaded =
+        in_terms_of_keys(cli::Settings::load(flags, log_variable, {}, cli::Settings::Home::none));
+    read.options = in_terms_of_keys(loaded.node_options());
+    read.options.token = in_terms_of_keys(loaded.token());
+    // The table's default is that of a disk.
+    if (!flags.has("--retention-size")) read.options.events.retention_bytes = 0;
+    read.configure = [loaded](io::Log& log) { configure_log(log, loaded); };
+    return read;
+}
+
+ForwardingOptions read_forwarding(const char* const* rules) {
+    ForwardingOptions options;
+    for (const auto& [key, value] : read_pairs("rules", rules)) {
+        auto* list = key == "expose"           ? &options.expose
+                     : key == "allow"          ? &options.allow
+                     : key == "proxy_protocol" ? &options.proxy_protocol
+                     : key == "forward"        ? &options.forward
+                                               : nullptr;
+        if (list == nullptr) refuse(base::printable(key), "is none of expose, allow, proxy_protocol and forward");
+        list->push_back(value);
+    }
+    return options;
+}
+
+}  // namespace grapevine::capi

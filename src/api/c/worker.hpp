@@ -1,0 +1,109 @@
+#pragma once
+
+// A node as the C interface sees it. It belongs to the node's thread, where commands call it. Its functions throw
+// Failure. The mailbox has checked each handle that they are given.
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "api/c/event_reader.hpp"
+#include "api/c/operation.hpp"
+#include "api/c/settings.hpp"
+#include "api/c/stream_buffer.hpp"
+
+namespace grapevine::capi {
+
+// One event, or many of one topic.
+struct Publication {
+    OperationPtr operation;
+    std::string topic, data;
+    PublishOptions options;
+    std::vector<std::uint32_t> sizes{};  // Of many.
+    std::size_t accepted = 0, accepted_bytes = 0;
+    std::shared_ptr<void> keep{};  // Owned as Worker::linger_ says.
+    struct Progress {
+        std::size_t awaited = 1;  // Callbacks. The last event's counts from the beginning.
+        Position last{};
+    };
+    std::shared_ptr<Progress> progress = std::make_shared<Progress>();  // Owned here and by the callbacks.
+};
+
+class Worker {
+public:
+    enum class Sending : std::uint8_t { send, request, connect };
+
+    Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings);
+
+    [[nodiscard]] Reporter& reporter() { return reporter_; }
+    // Throws once it has stopped.
+    [[nodiscard]] Node& node();
+    void leave();
+    // Leaves, and then stops the loop.
+    void quit();
+    // Destroys the node, after its goodbye or in place of it.
+    void abandon(const Status& handed_over = {});
+    void close(Handle handle);
+
+    // worker_directory.cpp
+    [[nodiscard]] Item self();
+    [[nodiscard]] std::vector<Item> members();
+    [[nodiscard]] std::vector<Item> health();
+    [[nodiscard]] Handle watch(std::uint64_t tag, grapevine_kind kind);
+
+    // worker_delivery.cpp
+    void send(const OperationPtr& operation, Sending sending, const std::string& name, std::string_view data,
+              const DeliveryOptions& options);
+    void cancel(std::uint64_t tag);
+    [[nodiscard]] Handle serve(std::uint64_t tag, const std::string& name, const ServiceOptions& options);
+    [[nodiscard]] Handle listen(std::uint64_t tag, const std::string& name);
+
+    [[nodiscard]] StreamBuffer& stream(Handle handle) { return *streams_.at(handle); }
+    void read(const OperationPtr& operation, Handle source);
+    void publish(Publication publication);
+    [[nodiscard]] Handle subscribe(const std::string& pattern, const ReadOptions& options);
+    [[nodiscard]] EventReader& reader(Handle handle) { return *readers_.at(handle); }
+
+private:
+    struct Watch {
+        std::uint64_t tag;
+        grapevine_kind kind;
+    };
+
+    void say_goodbye();
+    // False: the log is busy, and the rest of the events has to wait.
+    [[nodiscard]] bool try_publish(Publication& events);
+    [[nodiscard]] std::function<void(const Status&)> on_stored(const Publication& events);
+    void publish_waiting();
+    [[nodiscard]] Handle open(std::function<void()> close);
+    [[nodiscard]] Handle open(StreamBuffer::Ptr stream);
+    [[nodiscard]] Item done_of(const Delivery& delivery, const std::string& name);
+    void report_changes();
+    void tell_watches(Item item);
+
+    Loop& loop_;
+    Reporter reporter_;
+    bool is_leaving_ = false, has_said_goodbye_ = false, is_quitting_ = false;
+    // Owned here until the node begins to leave, and by all that it then waits for. The last owner lets it go on.
+    std::shared_ptr<void> linger_;
+    std::weak_ptr<void> lingering_;
+    std::map<Handle, StreamBuffer::Ptr> streams_;
+    std::map<Handle, std::unique_ptr<EventReader>> readers_;
+    std::map<Handle, std::function<void()>> closers_;  // Of all other handles.
+    std::map<Handle, Watch> watches_;
+    std::set<std::string> served_, listened_;
+    std::multimap<std::uint64_t, MessageId> sent_;  // By tag, until they end.
+    // By tenant, while its log takes no more. The others need not wait.
+    std::map<std::string, std::deque<Publication>, std::less<>> unpublished_;
+    struct {
+        std::string name, text;
+        Clock::time_point until;
+    } why_not_;  // It is costly, and messages to one name fail together.
+    std::unique_ptr<Node> node_;
+};
+
+}  // namespace grapevine::capi

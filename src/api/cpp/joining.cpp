@@ -1,0 +1,242 @@
+#include "api/cpp/joining.hpp"
+
+#include <algorithm>
+
+#include "api/cpp/node_main_settings.hpp"
+#include "api/cpp/node_start.hpp"
+#include "base/durations.hpp"
+#include "base/encoding.hpp"
+#include "base/wire/postcard.hpp"
+#include "host/files/admission_files.hpp"
+#include "host/files/directory_files.hpp"
+#include "host/stack/services.hpp"
+#include "platform/files/files.hpp"
+#include "services/admission/core/calendar.hpp"
+
+namespace grapevine {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::size_t kTokenFileMax = 4096;
+// For a token that has expired by this host's clock, which may be wrong.
+constexpr base::Duration kExpiredTokenWait = std::chrono::seconds(3);
+
+tl::unexpected<JoinError> join_fails(base::Error error, JoinFault fault = JoinFault::other) {
+    return tl::unexpected(JoinError{fault, std::move(error)});
+}
+
+std::vector<fs::path> entries_of(const fs::path& directory) {
+    std::error_code ignored;
+    return {fs::directory_iterator(directory, ignored), fs::directory_iterator()};
+}
+
+// The directory may be one in which others write, too.
+bool is_made_by_node(const fs::path& entry) {
+    const std::string name = entry.filename().string();
+    return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
+           std::ranges::count(
+               std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},
+               name) > 0;
+}
+
+tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, const wire::Invitation& invitation) {
+    const auto refuse = [](const std::string& why, JoinFault fault) {
+        return join_fails({base::ErrorCode::denied, "token: " + why + "; 'grapevine invite' prints a new one"}, fault);
+    };
+    switch (answer.verdict) {
+        case wire::Verdict::used_up:
+            return refuse("is used up: it has admitted all the nodes that it was good for", JoinFault::used_up);
+        case wire::Verdict::expired:
+            return refuse("has expired, at " + admission::utc_text(invitation.expires_unix_s), JoinFault::expired);
+        case wire::Verdict::withdrawn: return refuse("was withdrawn", JoinFault::withdrawn);
+        case wire::Verdict::removed: return refuse("is older than this node's removal from the mesh", JoinFault::other);
+        case wire::Verdict::unknown:
+            return refuse("is not known to its issuer, which may have been restored from a backup", JoinFault::other);
+        default: return join_fails({base::ErrorCode::failed, "token: gave no ticket: " + answer.text});
+    }
+}
+
+// Asks the issuer, until it answers or the time is over.
+class Applicant final : private io::HostListener {
+public:
+    tl::expected<wire::SignedTicket, JoinError> run(const NodeOptions& options, const wire::JoinToken& token,
+                                                    const base::SecretKey& key) {
+        const wire::Invitation& invitation = token.invitation.value;
+        runtime_.log().set_filter(*telemetry::Filter::parse("off"));
+        const auto config = config_of(options, token, key);
+        auto host = config ? io::Host::start(runtime_, *config, key, *this) : tl::unexpected(config.error());
+        if (!host) return join_fails(host.error());
+        host_ = std::move(*host);
+        const bool has_expired = admission::has_expired(invitation.expires_unix_s, runtime_.wall_now());
+        const base::Duration wait =
+            std::min<base::Duration>(options.join_timeout, has_expired ? kExpiredTokenWait : base::Duration::max());
+        const io::TaskId timer = runtime_.at(runtime_.now() + wait, {}, [this] { runtime_.stop(); });
+        host_->touch();
+        runtime_.run();
+        runtime_.cancel(timer);
+        if (auto ticket = wire::read_ticket(services().admission.own_ticket())) return std::move(*ticket);
+        if (const auto& refusal = services().renewal.refusal()) return token_is_refused(*refusal, invitation);
+        if (has_expired) return token_is_refused({wire::Verdict::expired}, invitation);
+        return join_fails({base::ErrorCode::failed, "token: its issuer has not answered within " + base::written(wait) +
+                                                        troubles() + "; you can try the same token again"},
+                          JoinFault::no_answer);
+    }
+
+private:
+    base::Result<io::HostConfig> config_of(const NodeOptions& options, const wire::JoinToken& token,
+                                           const base::SecretKey& key) {
+        auto config = host_config(options, runtime_.wall_now().unix_ms);
+        if (!config) return config;
+        config->serve_relay = false;
+        config->events_dir.clear();
+        config->stack.topics = {};
+        stack::MeshConfig& mesh = *config->stack.mesh;
+        mesh.seeds = {{token.invitation.issuer, token.invitation.value.addrs}};
+        mesh.fabric_seeds.clear();
+        mesh.started_unix_ms += static_cast<std::uint64_t>(options.clock_offset.count());
+        mesh.admission.authority = token.invitation.value.authority;
+        const bool is_ephemeral = options.ephemeral || options.data_dir.empty();
+        mesh.admission.application =
+            wire::sign_application(token, key.id(), is_ephemeral ? wire::Lifetime::ephemeral : wire::Lifetime::lasting);
+        return config;
+    }
+
+    stack::Services& services() { return *host_->stack().services(); }
+
+    // It leaves in order, so that the issuer need not wait for its connections to time out.
+    void on_event(stack::Event& event) override {
+        if (std::holds_alternative<stack::Left>(event)) return runtime_.stop();
+        if (host_ && (!services().admission.own_ticket().empty() || services().renewal.refusal())) host_->leave();
+    }
+
+    std::string troubles() {
+        for (const stack::SeedRow& seed : host_->stack().seeds(runtime_.now()))
+            if (seed.state == stack::SeedState::wrong_key) return ": another node answers at its address";
+        std::string text = ": it may be off, or out of reach from here";
+        for (const io::RelayRow& relay : host_->relays().rows())
+            if (!relay.error.empty()) return text + " (relay " + relay.url.text + ": " + relay.error + ")";
+        return text;
+    }
+
+    io::Runtime runtime_;
+    std::unique_ptr<io::Host> host_;
+};
+
+// Whether only a new token gets this node into its mesh again.
+bool is_shut_out(const fs::path& data_dir, const wire::SignedTicket& ticket) {
+    const base::WallTime now{
+        static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1))};
+    if (admission::has_expired(admission::lapses_unix_s(ticket.value), now)) return true;
+    const auto stored = services::decode_stored_records(
+        stack::read_stored(io::DirectoryFiles(data_dir), services::kRecordsStore).value_or(base::Bytes()));
+    admission::Records records;
+    for (const auto& [learned, envelope] : stored.value_or(services::StoredRecords{}))
+        if (auto record = wire::read_record(envelope)) (void)records.add(std::move(*record), learned, now);
+    return records.voiding(ticket.authority, ticket.value) != nullptr;
+}
+
+base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvitation& signed_invitation) {
+    const wire::Invitation& invitation = signed_invitation.value;
+    if (!options.mesh.empty() && options.mesh != invitation.mesh)
+        return base::invalid("token: is for mesh '" + invitation.mesh + "', not '" + base::printable(options.mesh) +
+                             "'");
+    if (!options.type.empty() && options.type != invitation.type)
+        return base::invalid("token: is for type '" + invitation.type + "', not '" + base::printable(options.type) +
+                             "'");
+    options.token.clear();
+    options.mesh = invitation.mesh;
+    options.type = invitation.type;
+    if (options.authority.empty()) options.authority = invitation.authority.hex();
+    const std::string seed = wire::ticket_text({signed_invitation.issuer, invitation.addrs});
+    if (std::ranges::count(options.seeds, seed) == 0) options.seeds.push_back(seed);
+    return options;
+}
+
+tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const wire::JoinToken& token) {
+    const fs::path& path = given.data_dir;
+    const wire::Invitation& invitation = token.invitation.value;
+    const auto kept = io::read_ticket_file(path / stack::kTicketFile);
+    const bool is_this_token =
+        kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
+    const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
+                              kept->value.types == std::vector{invitation.type};
+    if (is_inhabited(path) && !is_this_token && !is_this_node) return join_fails(lives_there(path));
+    auto options = options_by(given, token.invitation);
+    if (!options) return join_fails(options.error());
+    std::optional<DataDirDraft> draft(path);
+    const auto data_dir = io::DataDir::open(path);
+    if (!data_dir && data_dir.error().code == base::ErrorCode::busy) draft->keep();  // It is another process's.
+    const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
+    if (!key) return join_fails(key.error());
+    if (kept) draft->keep();
+    if (kept && !is_shut_out(path, *kept))
+        return Joined{is_this_token ? Joined::When::with_this_token : Joined::When::with_another_token,
+                      std::move(*options), *key};
+    const auto ticket = Applicant().run(*options, token, *key);
+    if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
+    draft.reset();  // While the directory is locked.
+    if (!ticket) return tl::unexpected(ticket.error());
+    if (const auto written = io::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
+        return join_fails(written.error());
+    return Joined{Joined::When::now, std::move(*options), *key};
+}
+
+}  // namespace
+
+base::Result<std::string> read_token(const std::string& given) {
+    std::error_code ignored;
+    const bool is_file = given == "-" || given.find('/') != std::string::npos || fs::exists(given, ignored);
+    if (given.empty() || !is_file || base::trimmed(given).starts_with(wire::kJoinTokenPrefix)) return given;
+    auto text = io::read_file("token file", given == "-" ? "/dev/stdin" : given, kTokenFileMax, io::Privacy::anyone);
+    if (text && base::trimmed(*text).empty())
+        return base::invalid(io::file_subject("token file", given) + ": is empty");
+    return text;
+}
+
+tl::expected<Joined, JoinError> join_mesh(const NodeOptions& given) {
+    const auto token = wire::parse_token(given.token);
+    if (!token)
+        return join_fails(
+            {base::ErrorCode::invalid, token.error().message},
+            token.error().fault == wire::TokenFault::cut_short ? JoinFault::cut_short : JoinFault::mistyped);
+    if (!given.data_dir.empty()) return join_in_data_dir(given, *token);
+    auto options = options_by(given, token->invitation);
+    if (!options) return join_fails(options.error());
+    const auto key = base::SecretKey::generate();
+    const auto ticket = Applicant().run(*options, *token, key);
+    if (!ticket) return tl::unexpected(ticket.error());
+    options->tickets.push_back(wire::admission_text(*ticket));
+    return Joined{Joined::When::now, std::move(*options), key};
+}
+
+bool is_inhabited(const fs::path& data_dir) {
+    std::error_code ignored;
+    return std::ranges::any_of(std::array{cli::kKeptSettingsFile, stack::kTicketFile, "network", "events"},
+                               [&](const char* name) { return fs::exists(data_dir / name, ignored); });
+}
+
+base::Error lives_there(const fs::path& data_dir) {
+    const auto ticket = io::read_ticket_file(data_dir / stack::kTicketFile);
+    return {base::ErrorCode::busy,
+            io::file_subject("data directory", data_dir) + ": a node" +
+                (ticket ? " of mesh " + ticket->value.mesh : "") +
+                " lives there already, so nothing was changed. 'grapevine node' starts it, and its settings are in " +
+                cli::kKeptSettingsFile + " there. A second node needs another --data-dir"};
+}
+
+DataDirDraft::DataDirDraft(fs::path path) : path_(std::move(path)), before_(entries_of(path_)) {
+    std::error_code error;
+    existed_ = fs::exists(path_, error) || error;
+}
+
+DataDirDraft::~DataDirDraft() {
+    if (path_.empty()) return;
+    std::error_code ignored;
+    for (const fs::path& entry : entries_of(path_))
+        if (std::ranges::count(before_, entry) == 0 && is_made_by_node(entry)) fs::remove_all(entry, ignored);
+    if (!existed_) fs::remove(path_, ignored);
+}
+
+}  // namespace grapevine

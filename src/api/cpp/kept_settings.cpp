@@ -1,0 +1,80 @@
+// Settings: those that `grapevine init` and `join` keep, and the token.
+
+#include <unistd.h>
+
+#include <boost/json/serialize.hpp>
+
+#include "api/cpp/joining.hpp"
+#include "api/cpp/node_main_settings.hpp"
+#include "base/encoding.hpp"
+#include "host/files/data_dir.hpp"
+#include "platform/files/files.hpp"
+
+namespace grapevine::cli {
+
+namespace {
+
+constexpr std::string_view kKeptOrigin = "kept in ";
+
+bool is_never_kept(SettingId id) {
+    using enum SettingId;
+    return id == data_dir || id == token || id == join_timeout || id == ephemeral;
+}
+
+// A JSON string is a TOML string, too.
+std::string kept_item(SettingId id, const std::string& item) {
+    std::error_code ignored;
+    const bool is_path = id == SettingId::ticket || id == SettingId::relay_ca;
+    return boost::json::serialize(
+        boost::json::string_view(is_path ? std::filesystem::absolute(item, ignored).string() : item));
+}
+
+}  // namespace
+
+std::filesystem::path default_node_dir(const Environment& environment) {
+    const std::filesystem::path state = default_state_dir(environment);
+    if (::geteuid() == 0 && (state.empty() || state == "/root/.local/state/grapevine"))
+        return "/var/lib/grapevine/default";
+    return state.empty() ? state : state / "default";
+}
+
+base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
+    const std::filesystem::path path = data_dir / kKeptSettingsFile;
+    if (std::error_code ignored; data_dir.empty() || !std::filesystem::exists(path, ignored)) return {};
+    if (const auto known = io::check_data_format(data_dir); !known) return known;  // Or a new key would be blamed.
+    std::vector<std::string_view> keys;
+    for (const Setting& setting : settings_table())
+        if (!is_never_kept(setting.id)) keys.push_back(setting.key);
+    const auto kept = read_config_file(path, keys);
+    if (!kept) return tl::unexpected(kept.error());
+    for (const Setting& setting : settings_table()) {
+        SettingValue& value = values_[static_cast<std::size_t>(setting.id)];
+        if (value.origin != "default") continue;
+        if (setting.id == SettingId::data_dir) value.items = {data_dir.string()};
+        if (const auto found = kept->find(setting.key); found != kept->end())
+            value = {found->second.items,
+                     std::string(kKeptOrigin) + path.string() + ":" + std::to_string(found->second.line)};
+    }
+    return {};
+}
+
+std::string Settings::kept_text() const {
+    std::string text = "# The settings of this node, which you may change. `grapevine config` lists all keys.\n";
+    for (const Setting& setting : settings_table()) {
+        const SettingValue& value = at(setting.id);
+        const bool was_given = value.origin.starts_with("flag") || value.origin.starts_with("environment") ||
+                               value.origin.starts_with(kKeptOrigin);
+        if (is_never_kept(setting.id) || !(was_given || setting.id == SettingId::type)) continue;
+        std::string items;
+        for (const std::string& item : value.items)
+            items += (items.empty() ? "" : ", ") + kept_item(setting.id, item);
+        text += std::string(setting.key) + " = " + (setting.arity == Arity::many ? '[' + items + ']' : items) + '\n';
+    }
+    return text;
+}
+
+base::Result<std::string> Settings::token() const {
+    return read_token(token_);
+}
+
+}  // namespace grapevine::cli

@@ -1,0 +1,149 @@
+// Delivery as the application sees it: messages submitted and their endings, handlers and their answers.
+
+#include <utility>
+
+#include "api/cpp/convert.hpp"
+#include "api/cpp/mesh_part.hpp"
+#include "base/encoding.hpp"
+#include "host/control/node_views.hpp"
+#include "host/forward/forwarder.hpp"
+#include "host/stack/caller.hpp"
+#include "host/stack/services.hpp"
+#include "kernel/wire/names.hpp"
+#include "services/topics/wire/event_holders.hpp"
+
+namespace grapevine {
+
+namespace {
+
+static_assert(static_cast<int>(delivery::Ending::count_) == static_cast<int>(Delivery::Ending::cancelled) + 1);
+
+}  // namespace
+
+std::string_view to_text(Delivery::Ending ending) {
+    return delivery::name(static_cast<delivery::Ending>(ending));
+}
+
+Handler echo_handler() {
+    return [](const Incoming& incoming, const Answerer& answer) {
+        answer({Answer::Disposition::done, incoming.is_request ? incoming.payload : std::vector<std::uint8_t>()});
+    };
+}
+
+Answer MeshPart::failure_of(const std::string& thrown) {
+    const std::string text = base::printable(thrown).substr(0, wire::kOutcomeTextMax);
+    return {Answer::Disposition::failed, {text.begin(), text.end()}};
+}
+
+Result<MessageId> MeshPart::submit(delivery::Submission submission, DeliveryDone done,
+                                   std::unique_ptr<StreamListener> listener) {
+    const std::string name = submission.target.name;
+    const auto id = host_.stack().services()->delivery.submit(std::move(submission), host_.now());
+    host_.touch();
+    if (!id) return tl::unexpected(lift(io::delivery_error(id.error(), name)));
+    incarnation_ = id->incarnation;
+    deliveries_.emplace(id->sequence, Submitted{std::move(done), std::move(listener)});
+    return MessageId{id->incarnation.value, id->sequence.value};
+}
+
+void MeshPart::cancel(const MessageId& message) {
+    const delivery::MessageSequence sequence{message.sequence};
+    if (message.incarnation != incarnation_.value || !deliveries_.contains(sequence)) return;
+    host_.stack().services()->delivery.cancel(sequence, host_.now());
+    host_.touch();
+}
+
+void MeshPart::finish_delivery(delivery::Finished& finished) {
+    auto submitted = deliveries_.extract(finished.message);
+    if (submitted.empty()) return;
+    Delivery outcome;
+    outcome.ending = static_cast<Delivery::Ending>(finished.ending);
+    outcome.handled = static_cast<Delivery::Handled>(finished.handled);
+    outcome.peer_id = finished.peer ? finished.peer->hex() : std::string();
+    outcome.attempts = finished.attempts;
+    outcome.payload = std::move(finished.payload);
+    outcome.message = {incarnation_.value, finished.message.value};
+    tell("the callback of a delivery", submitted.mapped().done, outcome);
+    auto& listener = submitted.mapped().listener;
+    if (listener && outcome.ending == Delivery::Ending::acknowledged)
+        open({stack::StreamSide::ours, finished.message.value}, std::move(listener));
+}
+
+Status MeshPart::serve(const std::string& name, Handler handler, const ServiceOptions& options) {
+    if (!handler) {
+        if (handlers_.erase(name) > 0) stop_serving_if_unused(name);
+        return {};
+    }
+    if (options.concurrency == 0)
+        return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) + "': none at once"});
+    delivery::Service service;
+    service.payload_max = options.payload_max;
+    service.concurrency = options.concurrency;
+    service.queue_max = options.queue_max;
+    if (auto status = serve(name, service); !status) return status;
+    handlers_[name] = std::move(handler);
+    return {};
+}
+
+Status MeshPart::serve(const std::string& name, const delivery::Service& service) {
+    if (wire::is_reserved_name(name)) {
+        return tl::unexpected(Error{
+            Error::Code::invalid,
+            "serve '" + base::printable(name) + "': names that end in #holders, #directory or #meshes are reserved"});
+    }
+    if (const auto [node, offered] = wire::split_service(name);
+        offered && (!node.empty() || !wire::parse_name("", *offered)))
+        return tl::unexpected(Error{Error::Code::invalid, "serve '" + base::printable(name) +
+                                                              "': a service is served as /NAME, of a-z, 0-9 and '-'"});
+    if (name.starts_with('/') && host_.forwarder().rules().exposed.contains(name.substr(1)))
+        return tl::unexpected(Error{Error::Code::busy, "serve '" + name + "': a backend is exposed by that name"});
+    host_.touch();
+    if (host_.stack().services()->delivery.serve(name, service, host_.now()) == base::Admitted::no)
+        return tl::unexpected(Error{Error::Code::exhausted, "serve '" + base::printable(name) + "': too many names"});
+    return {};
+}
+
+void MeshPart::stop_serving_if_unused(const std::string& name) {
+    if (handlers_.contains(name) || stream_handlers_.contains(name)) return;
+    host_.stack().services()->delivery.stop_serving(name, host_.now());
+    host_.touch();
+}
+
+delivery::Answered MeshPart::answer(delivery::HandleId handle, Answer given) {
+    delivery::Answer out;
+    out.verdict = static_cast<delivery::Disposition>(given.verdict);
+    out.payload = std::move(given.payload);
+    const auto answered = host_.stack().services()->delivery.answer(handle, std::move(out), host_.now());
+    host_.touch();
+    return answered;
+}
+
+Caller MeshPart::caller_of(const base::EndpointId& peer) {
+    const stack::Caller caller = stack::caller_of(host_.stack(), peer);
+    return {caller.name(), caller.mesh, caller.type, caller.is_vouched};
+}
+
+void MeshPart::handle(delivery::Handle& message) {
+    const Answerer answer = [gate = gate_, self = std::weak_ptr<MeshPart*>(self_),
+                             handle = message.handle](Answer given) {
+        gate->run([self, handle, given = std::move(given)]() mutable {
+            if (const auto part = self.lock()) (*part)->answer(handle, std::move(given));
+        });
+    };
+    const auto handler = wire::find_handler(handlers_, message.name);
+    if (handler == handlers_.end()) return answer({Answer::Disposition::refused, {}});
+    Incoming incoming;
+    incoming.from_id = message.from.hex();
+    incoming.caller = caller_of(message.from);
+    incoming.name = message.name;
+    incoming.is_request = message.kind == delivery::MessageKind::request;
+    incoming.payload = std::move(message.payload);
+    incoming.time_left = message.time_left;
+    incoming.message = {message.message.incarnation.value, message.message.sequence.value};
+    if (message.context.is_valid()) incoming.traceparent = message.context.traceparent();
+    const Handler chosen = handler->second;  // It may serve another one meanwhile.
+    if (const auto thrown = run_user_code(host_.runtime(), "a handler", [&] { chosen(incoming, answer); }))
+        answer(failure_of(*thrown));
+}
+
+}  // namespace grapevine

@@ -1,0 +1,202 @@
+#include "api/cpp/mesh_part.hpp"
+
+#include <csignal>
+
+#include <unistd.h>
+
+#include "api/cpp/convert.hpp"
+#include "api/cpp/node_events.hpp"
+#include "cli/toolkit/version.hpp"
+#include "host/events/event_desk.hpp"
+#include "host/stack/services.hpp"
+#include "platform/files/files.hpp"
+#include "platform/log/audit_log.hpp"
+#include "services/admission/wire/admission.hpp"
+#include "telemetry/health_codes.hpp"
+
+namespace grapevine {
+
+MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io::DataDir> data_dir)
+    : host_(host),
+      mesh_(options.mesh),
+      type_(options.type),
+      allows_faults_(options.allow_faults),
+      started_unix_ms_(host.runtime().wall_now().unix_ms),
+      data_dir_(std::move(data_dir)),
+      admission_health_(host.stack(), host.health(), options.mesh),
+      gate_(std::make_shared<NodeGate>(host.runtime())),
+      self_(std::make_shared<MeshPart*>(this)) {}
+
+MeshPart::~MeshPart() {
+    gate_->close();
+    if (saving_) host_.runtime().cancel(*saving_);
+    events().wait_for_disk();  // While the data directory is still locked.
+    if (!data_dir_) return;
+    if (const auto dir = io::registry_dir()) io::NodeRegistry(*dir).remove(record_);
+}
+
+io::NodeRecord MeshPart::make_record() const {
+    io::NodeRecord record;
+    record.name = host_.stack().node().own_name();
+    record.id = host_.stack().id().hex();
+    record.mesh = mesh_;
+    record.type = type_;
+    record.ticket = wire::ticket_text(host_.stack().addr());
+    for (const base::SocketAddr& addr : host_.addrs())
+        record.addresses.push_back(addr.text());
+    record.pid = ::getpid();
+    record.started_unix_ms = started_unix_ms_;
+    std::error_code error;
+    const auto absolute = std::filesystem::absolute(data_dir_->path(), error);
+    record.data_dir = (error ? data_dir_->path() : absolute).string();
+    record.version = cli::version_number();
+    return record;
+}
+
+void MeshPart::publish() {
+    if (!data_dir_) return;
+    record_ = make_record();
+    published_at_ = host_.addrs();
+    stay_published();
+    upkeep_.emplace(host_.runtime(), [this] { stay_published(); });
+}
+
+base::Status MeshPart::start_control() {
+    if (control_) return control_->stay_reachable();
+    auto control = io::NodeControl::start(host_, record_, *this, [this] { request_stop(); });
+    if (!control) return tl::unexpected(control.error());
+    control_ = std::move(*control);
+    if (allows_faults_) control_->allow_faults();
+    return {};
+}
+
+// What is still there is left as it is, unless it is of a node that crashed: what this process did not write yet.
+base::Status MeshPart::write_records() {
+    if (!data_dir_->has_record()) {
+        if (auto written = data_dir_->write_record(record_); !written) return written;
+    }
+    const auto dir = io::registry_dir();
+    if (!dir) return tl::unexpected(dir.error());
+    const io::NodeRegistry registry(*dir);
+    auto kept = is_registered_ ? registry.keep(record_) : registry.add(record_);
+    is_registered_ = is_registered_ || kept.has_value();
+    return kept;
+}
+
+void MeshPart::stay_published() {
+    const base::Status ours =
+        data_dir_->is_ours()
+            ? base::Status{}
+            : base::fail(io::file_subject("data directory", data_dir_->path()) +
+                         ": was removed or taken over while this node runs; its key is only in memory now");
+    const base::Status control = ours ? start_control() : ours;
+    const base::Status records = ours ? write_records() : ours;
+    const base::Status& published = control ? records : control;
+    if (!published) {
+        host_.health().raise(telemetry::HealthCode::not_published, "",
+                             published.error().message + "; commands on this machine may not find this node",
+                             host_.now());
+        return;
+    }
+    host_.health().clear(telemetry::HealthCode::not_published);
+}
+
+void MeshPart::refresh_record() {
+    if (!data_dir_->is_ours()) return;
+    record_ = make_record();
+    published_at_ = host_.addrs();
+    if (control_) control_->set_record(record_);
+    auto status = data_dir_->write_record(record_);
+    if (const auto dir = io::registry_dir(); dir && status) status = io::NodeRegistry(*dir).add(record_);
+    if (!status) host_.runtime().log().write(io::LogLevel::warn, "registry", "%s", status.error().message.c_str());
+}
+
+void MeshPart::on_moved() {
+    if (data_dir_ && published_at_ != host_.addrs()) refresh_record();
+}
+
+void MeshPart::on_event(stack::Event& event) {
+    if (control_) control_->on_event(event);
+    if (const auto* done = std::get_if<stack::PingDone>(&event)) finish_ping(*done);
+    if (auto* finished = stack::report_in<delivery::Finished>(event)) return finish_delivery(*finished);
+    if (auto* message = stack::report_in<delivery::Handle>(event))
+        return message->kind == delivery::MessageKind::stream ? take_stream(*message) : handle(*message);
+    if (const auto* stream = std::get_if<stack::ByteStreamEvent>(&event)) return on_stream_event(*stream);
+    if (const auto* report = std::get_if<stack::WatchReport>(&event)) return take_watch(*report);
+    if (const auto* report = std::get_if<stack::FabricReport>(&event)) take_fabric(*report);
+    // The name grows when another node of the type shares its six digits.
+    const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
+    const bool is_renamed = changed != nullptr && changed->change != stack::EntryChange::updated && data_dir_ &&
+                            record_.name != host_.stack().node().own_name();
+    if (is_renamed) refresh_record();
+    if (discovery_) discovery_->on_event(event);
+    if (state_) save(event);
+    admission_health_.on_event(event, host_.now());
+    const NameOf name_of = [this](const base::EndpointId& id) { return host_.stack().node().name_of(id); };
+    log_event(host_.runtime().log(), event, name_of);
+    if (!listeners_.on_event) return;
+    if (const auto seen = to_node_event(event, name_of))
+        tell("the listener of Node::on_event", listeners_.on_event, *seen);
+}
+
+void MeshPart::save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded) {
+    if (!data_dir_) return;
+    stack::StateWriter::Parts parts{files_.emplace(data_dir_->path()), host_.stack(), host_.health(),
+                                    [this] { return host_.bound(); }};
+    state_.emplace(std::move(parts), settings, loaded, host_.now());
+    schedule_saving();
+}
+
+void MeshPart::schedule_saving() {
+    const auto due = state_->next_deadline();
+    if (saving_ || !due) return;
+    saving_ = host_.runtime().at(*due, stack::StateWriter::kWriteAfter, [this] {
+        saving_.reset();
+        state_->on_deadline(host_.now());
+        schedule_saving();
+    });
+}
+
+void MeshPart::save(const stack::Event& event) {
+    if (const auto* news = std::get_if<stack::AdmissionNews>(&event);
+        news != nullptr && news->event == stack::AdmissionEvent::decided)
+        io::AuditLog(data_dir_->path())
+            .add(host_.runtime().wall_now(), host_.stack().services()->issuing.name_of(news->peer), news->action,
+                 {{"text", news->text}}, "done");
+    state_->on_event(event, host_.now());
+    schedule_saving();
+}
+
+void MeshPart::on_leaving() {
+    if (state_) state_->close(host_.now());
+}
+
+void MeshPart::ping(std::string_view name, PingDone done) {
+    const auto peer = host_.stack().node().resolve(name);
+    if (!peer) {
+        const Error error = lift(peer.error());
+        host_.runtime().defer([&runtime = host_.runtime(), done = std::move(done), error] {
+            run_user_code(runtime, "the callback of Node::ping", [&] { done(tl::unexpected(error)); });
+        });
+        return;
+    }
+    pings_.emplace(host_.stack().ping(*peer, host_.now()), std::move(done));
+    host_.touch();
+}
+
+void MeshPart::finish_ping(const stack::PingDone& event) {
+    const auto waiting = pings_.extract(event.request);
+    if (waiting.empty()) return;
+    Result<std::chrono::nanoseconds> result = tl::unexpected(Error{Error::Code::failed, event.error});
+    if (event.rtt) result = *event.rtt;
+    tell("the callback of Node::ping", waiting.mapped(), std::move(result));
+}
+
+void MeshPart::request_stop() {
+    if (listeners_.on_stop_request)
+        tell("the handler of Node::on_stop_request", listeners_.on_stop_request);
+    else
+        ::kill(::getpid(), SIGTERM);
+}
+
+}  // namespace grapevine

@@ -1,0 +1,175 @@
+#pragma once
+
+// The parts that a Node has in addition to an Endpoint: its data directory, its control socket, its entry in the
+// registry of running nodes, its event listener, and its pending pings.
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <grapevine/node.hpp>
+
+#include "api/cpp/endpoint_impl.hpp"
+#include "api/cpp/node_gate.hpp"
+#include "api/cpp/producer.hpp"
+#include "api/cpp/user_code.hpp"
+#include "host/control/node_control.hpp"
+#include "host/control/node_registry.hpp"
+#include "host/discovery/discovery.hpp"
+#include "host/files/data_dir.hpp"
+#include "host/files/directory_files.hpp"
+#include "host/stack/admission_health.hpp"
+#include "host/stack/state/saved_state.hpp"
+#include "platform/loop/upkeep.hpp"
+
+namespace grapevine {
+
+class MeshPart final : public EventTap, private io::LoadRunner {
+public:
+    using PingDone = std::function<void(Result<std::chrono::nanoseconds>)>;
+
+    MeshPart(io::Host& host, const NodeOptions& options, std::optional<io::DataDir> data_dir);
+    ~MeshPart() override;
+
+    // Publishes the node on this machine, and sees to it that this lasts: files for it may be removed by others. What
+    // fails, as on a full disk, is said on the health board ("not_published") and tried again; a node runs without it.
+    // Without a data directory there is nothing to publish.
+    void publish();
+    void on_event(stack::Event& event) override;
+    void on_leaving() override;
+    // Finds other nodes from now on, as far as the options want it.
+    void start_discovery(const base::SecretKey& key, const io::DiscoveryConfig& config) {
+        discovery_.emplace(host_, key, config);
+    }
+    // With a data directory only.
+    void save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded);
+
+    // mesh_health.cpp
+    void on_health(const telemetry::HealthNews& news) override;
+    void on_moved() override;
+
+    // What the application wants to hear of; empty ones are not called.
+    struct Listeners {
+        std::function<void(const NodeEvent&)> on_event;
+        std::function<void(const IssueEvent&)> on_issue;
+        std::function<void(const WatchEvent&)> on_watch;
+        std::function<void()> on_publish_room;
+        std::function<void()> on_stop_request;
+    };
+    [[nodiscard]] Listeners& listeners() { return listeners_; }
+    [[nodiscard]] const std::string& mesh() const { return mesh_; }
+    // Set once, right after the node was made; loads run on it.
+    void set_node(Node& node) {
+        node_ = &node;
+        gate_->set_node(node);
+    }
+    // Owned here, and by handles and answerers, which may outlive the node.
+    [[nodiscard]] const std::shared_ptr<NodeGate>& gate() const { return gate_; }
+    [[nodiscard]] io::Runtime& runtime() const { return host_.runtime(); }
+    void ping(std::string_view name, PingDone done);
+
+    // mesh_delivery.cpp
+    using DeliveryDone = std::function<void(const Delivery&)>;
+    // `listener` is of a stream: it hears of it once the message is acknowledged.
+    Result<MessageId> submit(delivery::Submission submission, DeliveryDone done,
+                             std::unique_ptr<StreamListener> listener = {});
+    void cancel(const MessageId& message);
+    Status serve(const std::string& name, Handler handler, const ServiceOptions& options);
+
+    // mesh_events.cpp
+    [[nodiscard]] io::EventDesk& events() const { return host_.events(); }
+    [[nodiscard]] std::weak_ptr<MeshPart*> weak() const { return self_; }
+    void await_publish_room();
+
+    // mesh_streams.cpp
+    Status serve_streams(const std::string& name, StreamHandler handler);
+    base::Status set_forwarding(const ForwardingOptions& options);
+    Result<std::size_t> write(const ByteStream& stream, std::span<const std::uint8_t> data, node::Last last);
+    void pause(const ByteStream& stream);
+    void resume(const ByteStream& stream);
+    void reset(const ByteStream& stream, std::uint32_t code);
+
+private:
+    // Calls a callback of the application, if it was given.
+    template <typename Callback, typename... Arguments>
+    void tell(std::string_view name, const Callback& callback, Arguments&&... arguments) {
+        if (callback) run_user_code(host_.runtime(), name, [&] { callback(std::forward<Arguments>(arguments)...); });
+    }
+    io::NodeRecord make_record() const;
+    void refresh_record();
+    base::Status start_control();
+    base::Status write_records();
+    void stay_published();
+    void save(const stack::Event& event);
+    void schedule_saving();
+    void finish_ping(const stack::PingDone& event);
+    void request_stop();
+    void finish_delivery(delivery::Finished& finished);
+    void handle(delivery::Handle& handle);
+    Status serve(const std::string& name, const delivery::Service& service);
+    void stop_serving_if_unused(const std::string& name);
+    delivery::Answered answer(delivery::HandleId handle, Answer given);
+    [[nodiscard]] Caller caller_of(const base::EndpointId& peer);
+    // What a message's sender is told of an exception.
+    static Answer failure_of(const std::string& thrown);
+    void open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListener> listener);
+    void take_stream(const delivery::Handle& handle);
+    void on_stream_event(const stack::ByteStreamEvent& event);
+    struct OpenStream {
+        std::unique_ptr<StreamListener> listener;
+        std::optional<std::size_t> paused;  // Bytes received since, not yet credited to the peer.
+    };
+    OpenStream* find(const ByteStream& stream);
+    [[nodiscard]] ByteStream value_of(const stack::ByteStreamRef& ref) const;
+    static stack::ByteStreamRef ref_of(const ByteStream& stream);
+    // mesh_watching.cpp
+    void take_watch(const stack::WatchReport& report);
+    void take_fabric(const stack::FabricReport& report);
+    // mesh_loads.cpp
+    void start_load(io::ClientId client, const io::ProduceRequest& request) override;
+    void stop_load(io::ClientId client) override;
+
+    io::Host& host_;
+    std::string mesh_;
+    std::string type_;
+    bool allows_faults_;
+    std::uint64_t started_unix_ms_;
+    std::optional<io::DataDir> data_dir_;
+    std::optional<io::TaskId> saving_;
+    std::optional<stack::StateWriter> state_;
+    std::optional<io::Discovery> discovery_;
+    std::optional<io::DirectoryFiles> files_;  // There with the data directory.
+    stack::AdmissionHealth admission_health_;
+    io::NodeRecord record_;
+    std::vector<base::SocketAddr> published_at_;  // The record's addresses.
+    bool is_registered_ = false;
+    std::unique_ptr<io::NodeControl> control_;  // None while its socket cannot be made.
+    std::optional<io::Upkeep> upkeep_;
+    Node* node_ = nullptr;
+    std::map<io::ClientId, std::unique_ptr<Producer>> loads_;  // At most one a client.
+    Listeners listeners_;
+    bool awaits_publish_room_ = false;
+    std::map<stack::RequestId, PingDone> pings_;
+    struct Submitted {
+        DeliveryDone done;
+        std::unique_ptr<StreamListener> listener;  // Of a stream.
+    };
+    std::map<delivery::MessageSequence, Submitted> deliveries_;  // As many as the outbox holds.
+    delivery::Incarnation incarnation_;  // Of this incarnation; known from the first message on.
+    std::map<std::string, Handler, std::less<>> handlers_;
+    std::map<std::string, StreamHandler, std::less<>> stream_handlers_;
+    std::map<stack::ByteStreamRef, OpenStream> streams_;  // As many as the stack allows.
+    std::shared_ptr<NodeGate> gate_;                      // Owned as gate() says.
+    std::shared_ptr<MeshPart*> self_;  // Owned here and, weakly, by answerers and streams, which may outlive the node.
+};
+
+// Of an endpoint that is a node.
+inline MeshPart& mesh_of(Endpoint::Impl& impl) {
+    return static_cast<MeshPart&>(*impl.tap());
+}
+
+}  // namespace grapevine

@@ -1,0 +1,26 @@
+#pragma once
+
+// Converts the stack's events to those of the public API, and to log lines.
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include <grapevine/node.hpp>
+
+#include "host/stack/stack_types.hpp"
+#include "platform/log/log.hpp"
+
+namespace grapevine {
+
+// The name of a peer, also of one that is gone; of a stranger the beginning of its id.
+using NameOf = std::function<std::string(const base::EndpointId&)>;
+
+// Nothing for events that are not about the mesh.
+std::optional<NodeEvent> to_node_event(const stack::Event& event, const NameOf& name_of);
+
+// A member that is lost is a warning, other transitions are at info, retries at debug. Costs one branch where the level
+// is off.
+void log_event(io::Log& log, const stack::Event& event, const NameOf& name_of);
+
+}  // namespace grapevine

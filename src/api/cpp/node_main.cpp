@@ -1,0 +1,397 @@
+#include "api/cpp/node_main.hpp"
+
+#include <fcntl.h>
+#include <malloc.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <climits>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <boost/json/object.hpp>
+#include <grapevine/node.hpp>
+
+#include "api/cpp/joining.hpp"
+#include "api/cpp/node_main_settings.hpp"
+#include "api/cpp/node_reload.hpp"
+#include "api/cpp/node_start.hpp"
+#include "api/cpp/service_report.hpp"
+#include "cli/toolkit/flags.hpp"
+#include "cli/toolkit/json.hpp"
+#include "cli/toolkit/version.hpp"
+#include "host/control/registry.hpp"
+#include "host/files/data_dir.hpp"
+#include "net/paths/likelihood.hpp"
+#include "net/wire/addr.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/files/files.hpp"
+#include "platform/log/output.hpp"
+#include "platform/loop/orphans.hpp"
+#include "platform/loop/runtime.hpp"
+#include "services/admission/wire/join_token.hpp"
+#include "services/topics/hand_over.hpp"
+
+namespace grapevine {
+namespace {
+
+using cli::Exit;
+
+constexpr int kDataDirsMax = 64;  // Default data directories tried for one mesh and type.
+// A leave that takes longer is cut off: 2 s are promised after the hand-over.
+constexpr base::Duration kLeaveLimit = services::topics::kHandOverMax + std::chrono::milliseconds(1900);
+constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
+constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // Joining and finding a relay take as long.
+constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // Pauses double until then.
+
+const char* environment_of(const char* name) {
+    return std::getenv(name);
+}
+
+int fail_with(const Error& error) {
+    return cli::fail_with({static_cast<base::ErrorCode>(error.code), error.message});
+}
+
+std::string line_of(std::string_view event, const Node& node) {
+    boost::json::object line;
+    line["event"] = event;
+    line["name"] = cli::json_text(node.name());
+    line["id"] = node.id();
+    line["ticket"] = node.ticket();
+    line["addrs"] = cli::json_texts(node.addresses());
+    return cli::json_line(line);
+}
+
+// From where a ticket leads to its node. open: from outside, if the router lets everybody in.
+enum class Reach : std::uint8_t { machine, network, open, anywhere };
+
+Reach reach_of(const std::string& ticket) {
+    Reach reach = Reach::machine;
+    const auto told = wire::parse_ticket(ticket);
+    for (const wire::TransportAddr& addr : told ? told->addrs : std::vector<wire::TransportAddr>()) {
+        const auto* direct = std::get_if<base::SocketAddr>(&addr);
+        const Reach by_this = direct == nullptr            ? Reach::anywhere
+                              : direct->is_loopback()      ? Reach::machine
+                              : paths::is_private(*direct) ? Reach::network
+                                                           : Reach::open;
+        reach = std::max(reach, by_this);
+    }
+    return reach;
+}
+
+// Without --data-dir: the first directory that no other node uses, so that the n-th node of a type on a machine keeps
+// its identity over restarts.
+Result<std::unique_ptr<Node>> start_in_free_dir(Loop& loop, NodeOptions options, const NodeStart::Before& before,
+                                                const NodeStart::Announce& announce) {
+    const std::filesystem::path state = cli::default_state_dir(environment_of);
+    if (state.empty())
+        return tl::unexpected(Error{Error::Code::invalid, "--data-dir: is required where HOME is not set"});
+    for (int number = 1; number <= kDataDirsMax; ++number) {
+        options.data_dir = state / options.mesh / (options.type + (number == 1 ? "" : "-" + std::to_string(number)));
+        if (io::data_dir_holder(options.data_dir)) continue;
+        auto node = NodeStart(loop, options, before).run(announce);
+        if (node || !io::data_dir_holder(options.data_dir)) return node;
+    }
+    return tl::unexpected(Error{Error::Code::busy, "--data-dir: all " + std::to_string(kDataDirsMax) + " under '" +
+                                                       (state / options.mesh).string() + "' are in use"});
+}
+
+// Whether a hangup means that this program's terminal was closed. A service has none.
+bool has_terminal() {
+    return io::Fd(::open("/dev/tty", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC)).valid();
+}
+
+// Runs one node from `ready` to the end of its leave.
+class Service {
+public:
+    // From here on a signal waits for run(), so that one that comes with the ready line is a leave, too.
+    explicit Service(Loop& loop)
+        : loop_(loop),
+          report_(loop.runtime(), environment_of),
+          orphans_(loop.runtime()),
+          has_terminal_(has_terminal()) {
+        for (const char* name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
+            ::unsetenv(name);  // They are not for the processes that this one starts.
+        loop_.runtime().on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int signal) {
+            signal == SIGHUP && !has_terminal_ ? reload() : on_terminate();
+        });
+    }
+
+    // A reader that reads late still gets the whole line. Where standard output is closed, nobody wants it.
+    bool announce(const Node& node) {
+        ready_.emplace(loop_.runtime(), STDOUT_FILENO);
+        ready_->write(line_of("ready", node));
+        return !ready_->broken() || ready_->error() == EBADF;
+    }
+
+    int run(std::unique_ptr<Node> node, ServiceReport::Expects expects, NodeReload reload) {
+        node_ = std::move(node);
+        reload_.emplace(std::move(reload));
+        report_.begin(NodeStart::host_of(*node_), expects);
+        if (reach_of(node_->ticket()) == Reach::network) tell_ticket_later(kTicketFirst);
+        if (ready_ && ready_->pending() == 0) ready_.reset();
+        trim_heap_after(kTrimFirst);
+        loop_.run();
+        if (ready_) ready_->finish();
+        return 0;
+    }
+
+private:
+    // The first ticket of a node behind a router leads there from its own network only. A moment later it has a relay;
+    // or its mesh has none, and the outer address has to do.
+    void tell_ticket_later(base::Duration pause) {
+        loop_.after(pause, [this, pause] {
+            if (leaving_) return;
+            const Reach reach = reach_of(node_->ticket());
+            const bool is_last = pause >= kTicketLast;
+            if (reach != Reach::anywhere && !is_last) return tell_ticket_later(pause * 2);
+            if (reach < Reach::open) return;
+            if (!ready_) ready_.emplace(loop_.runtime(), STDOUT_FILENO);
+            ready_->write(line_of("ticket", *node_));
+            if (ready_->pending() == 0) ready_.reset();
+        });
+    }
+
+    // Else the heap would keep the size of the busiest moment. This program owns its process; the library does not.
+    void trim_heap_after(base::Duration pause) {
+        loop_.after(pause, [this] {
+            ::malloc_trim(0);
+            trim_heap_after(kTrimEvery);
+        });
+    }
+
+    void reload() {
+        if (!leaving_ && reload_) {
+            report_.reloading();
+            reload_->run(*node_, loop_.runtime().log());
+            report_.reloaded();
+        }
+    }
+
+    void on_terminate() {
+        if (std::exchange(leaving_, true)) ::_exit(cli::exit_code(Exit::failed));
+        report_.stopping();
+        node_->shutdown([this] { loop_.stop(); });
+        loop_.after(kLeaveLimit, [this] { loop_.stop(); });
+    }
+
+    Loop& loop_;
+    ServiceReport report_;
+    io::OrphanReaper orphans_;
+    bool has_terminal_;
+    std::optional<io::Output> ready_;  // While some of a line waits for its reader.
+    std::unique_ptr<Node> node_;
+    std::optional<NodeReload> reload_;
+    bool leaving_ = false;
+};
+
+int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeStart::Instant began,
+                 const NodeReload::Load& load, const std::function<void()>& on_started = {}) {
+    const auto options = settings.node_options();
+    if (!options) return cli::fail_with(options.error());
+    io::raise_descriptor_limit();  // For the clients of a relay, and for forwarded connections.
+    Loop loop;
+    configure_log(loop.runtime().log(), settings);
+    Service service(loop);
+    const NodeStart::Before before{began, std::chrono::steady_clock::now()};
+    const auto announce = [&service](const Node& node) { return service.announce(node); };
+    auto node = options->data_dir.empty() ? start_in_free_dir(loop, *options, before, announce)
+                                          : NodeStart(loop, *options, before).run(announce);
+    if (!node) return fail_with(node.error());
+    if (const auto status = preset.on_start ? preset.on_start(**node) : Status{}; !status)
+        return fail_with(status.error());
+    if (on_started) on_started();
+    const bool alone = options->seeds.empty();
+    return service.run(std::move(*node), alone ? ServiceReport::Expects::nobody : ServiceReport::Expects::peers,
+                       NodeReload(settings, *options, load));
+}
+
+int exit_code_of(const JoinError& failure) {
+    const int code = cli::fail_with(failure.error);
+    switch (failure.fault) {
+        case JoinFault::cut_short: return 10;
+        case JoinFault::mistyped: return 11;
+        case JoinFault::used_up: return 12;
+        case JoinFault::expired: return 13;
+        case JoinFault::withdrawn: return 14;
+        case JoinFault::no_answer: return cli::exit_code(Exit::timed_out);
+        case JoinFault::other: break;
+    }
+    return code;
+}
+
+// Neither /proc nor a child of this process shows it afterwards.
+void forget_token_variable() {
+    if (char* value = std::getenv("MESH_TOKEN")) std::fill_n(value, std::strlen(value), 'x');
+    ::unsetenv("MESH_TOKEN");
+}
+
+// The data directory of an ephemeral node, which its control socket needs. Those of dead processes are removed.
+class TemporaryDataDir {
+public:
+    base::Result<std::filesystem::path> make() {
+        const auto parent = io::registry_dir("ephemeral");
+        if (!parent) return parent;
+        std::error_code ignored;
+        for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {
+            const auto pid =
+                static_cast<pid_t>(cli::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
+            const bool is_over = pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH);
+            if (is_over && !io::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
+        }
+        return path_ = *parent / std::to_string(::getpid());
+    }
+    ~TemporaryDataDir() {
+        if (std::error_code ignored; !path_.empty()) std::filesystem::remove_all(path_, ignored);
+    }
+
+private:
+    std::filesystem::path path_;
+};
+
+int run_plain(const NodePreset& preset, const cli::Parsed& parsed) {
+    const NodeStart::Instant began = std::chrono::steady_clock::now();
+    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
+    return settings ? run_settings(*settings, preset, began, load) : cli::fail_with(settings.error());
+}
+
+bool has_kept_settings(const std::filesystem::path& data_dir) {
+    std::error_code ignored;
+    return std::filesystem::exists(data_dir / cli::kKeptSettingsFile, ignored);
+}
+
+enum class OtherToken : std::uint8_t { ignore, refuse };
+
+int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settings& settings, OtherToken other_token) {
+    auto options = settings.node_options();
+    if (!options) return cli::fail_with(options.error());
+    TemporaryDataDir temporary;
+    const auto data_dir = !options->data_dir.empty() ? options->data_dir
+                          : options->ephemeral       ? temporary.make()
+                                                     : cli::default_node_dir(environment_of);
+    if (!data_dir) return cli::fail_with(data_dir.error());
+    if (data_dir->empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
+    const auto token = settings.token();
+    forget_token_variable();
+    parsed.values.erase("--token");
+    parsed.values["--data-dir"] = {data_dir->string()};
+    const bool is_kept = has_kept_settings(*data_dir);
+    // A token's file may be gone once it was used.
+    if (!token)
+        return is_kept && token.error().code == base::ErrorCode::not_found ? run_plain(preset, parsed)
+                                                                           : cli::fail_with(token.error());
+    options->data_dir = *data_dir;
+    options->token = *token;
+    const auto joined = join_mesh(*options);
+    if (!joined) return exit_code_of(joined.error());
+    if (joined->when == Joined::When::with_another_token && other_token == OtherToken::refuse)
+        return cli::fail_with(lives_there(*data_dir));
+    if (joined->when != Joined::When::now && is_kept) {
+        if (other_token == OtherToken::refuse)
+            cli::complain("this node has joined before, so options count only for this run; to keep one, edit '" +
+                          (*data_dir / cli::kKeptSettingsFile).string() + "'");
+        return run_plain(preset, parsed);
+    }
+    parsed.values["--mesh"] = {joined->options.mesh};
+    parsed.values["--type"] = {joined->options.type};
+    parsed.values["--authority"] = {joined->options.authority};
+    parsed.values["--seed"] = joined->options.seeds;
+    return cli::run_and_keep(preset, parsed);
+}
+
+int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken other_token) {
+    const NodeStart::Instant began = std::chrono::steady_clock::now();
+    std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
+    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
+    if (!settings) return cli::fail_with(settings.error());
+    for (const std::string& name : cli::unknown_variables(environ))
+        cli::complain("warning: " + name + ": no such setting, ignored");
+    if (!settings->at(cli::SettingId::token).items.empty()) return join_and_run(preset, parsed, *settings, other_token);
+    if (other_token == OtherToken::refuse)
+        return cli::fail_usage("TOKEN: is required (or MESH_TOKEN); 'grapevine invite' prints one");
+    return run_settings(*settings, preset, began, load);
+}
+
+}  // namespace
+
+cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string name) {
+    CommandLine line;
+    line.name = std::move(name);
+    line.arguments = preset.type.empty() ? "--mesh NAME --type NAME" : "--mesh NAME";
+    line.summary = preset.type.empty() ? "run one node of a mesh" : "run one " + preset.type + " of a mesh";
+    line.details =
+        "Prints one JSON line on stdout when it listens, and behind a router another one with the ticket that leads "
+        "there "
+        "from outside. SIGTERM or SIGINT leaves the mesh within 2 s; a "
+        "second one ends at once. SIGHUP leaves when the terminal is closed; without a terminal it reads the settings "
+        "again. After `grapevine init` or `join` it needs no option.";
+    line.closing =
+        "A flag wins over the environment [in brackets], that over the file, that over the default.\n\n"
+        "Exit codes: 0 left as asked, 1 failed, 2 usage; with a token also " +
+        std::string(kTokenCodes);
+    line.flags = node_flags(preset.type);
+    return line;
+}
+
+int cli::run_node(const NodePreset& preset, const Parsed& parsed) {
+    return run_any(preset, parsed, OtherToken::ignore);
+}
+
+int cli::run_join(const NodePreset& preset, const Parsed& parsed) {
+    return run_any(preset, parsed, OtherToken::refuse);
+}
+
+// They are written first, so that a crash cannot lose them.
+int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed) {
+    const NodeStart::Instant began = std::chrono::steady_clock::now();
+    const auto load = [&] { return Settings::load(parsed, environment_of, preset); };
+    const auto settings = load();
+    if (!settings) return fail_with(settings.error());
+    const std::filesystem::path data_dir = parsed.text("--data-dir");
+    bool stays = has_kept_settings(data_dir);
+    const auto written = io::write_file_atomically("settings", data_dir / kKeptSettingsFile, settings->kept_text(),
+                                                   0600, io::Durability::synced);
+    if (!written) return fail_with(written.error());
+    const int code = run_settings(*settings, preset, began, load, [&] { stays = true; });
+    if (std::error_code ignored; !stays) std::filesystem::remove(data_dir / kKeptSettingsFile, ignored);
+    return code;
+}
+
+void cli::hide_tokens(int argc, char** argv) {
+    for (int i = 1; i < argc; ++i) {
+        const std::string_view word = argv[i];
+        const std::size_t at = word.find(wire::kJoinTokenPrefix);
+        if (at != word.npos) std::fill(argv[i] + at + wire::kJoinTokenPrefix.size(), argv[i] + word.size(), 'x');
+    }
+}
+
+int node_main(const NodePreset& preset, int argc, char** argv) {
+    io::occupy_standard_streams();
+    if (const auto enough = io::ensure_descriptors(); !enough) return cli::fail_with(enough.error());
+    const std::string program = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : preset.type;
+    std::vector<std::string> words;
+    if (argc > 1) words.assign(argv + 1, argv + argc);
+    cli::hide_tokens(argc, argv);
+    cli::CommandLine line = cli::node_command_line(preset, program);
+    line.version = cli::version_text();
+    const auto outcome = cli::parse_words(line, words, cli::help_columns());
+    if (!outcome) return cli::fail_with(outcome.error());
+    if (const auto* answer = std::get_if<cli::Answer>(&*outcome))
+        return cli::write_all(STDOUT_FILENO, answer->text) ? 0 : cli::exit_code(Exit::failed);
+    return cli::closing_code(cli::run_node(preset, std::get<cli::Parsed>(*outcome)));
+}
+
+}  // namespace grapevine

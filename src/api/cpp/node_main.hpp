@@ -1,0 +1,29 @@
+#pragma once
+
+// node_main() split into two halves, for a program that has other commands too.
+
+#include <grapevine/node.hpp>
+
+#include "cli/toolkit/flags.hpp"
+
+namespace grapevine {
+namespace [[gnu::visibility("hidden")]] cli {
+
+// The command line of a node, derived from the table of settings; --type is absent if the preset fixes it.
+CommandLine node_command_line(const NodePreset& preset, std::string name);
+
+// Runs a node from start to leave; returns the exit code.
+int run_node(const NodePreset& preset, const Parsed& parsed);
+// The same for `grapevine join`, which needs a token, and refuses a node that has joined with another.
+int run_join(const NodePreset& preset, const Parsed& parsed);
+// The same for a node whose data directory is made, and named in `parsed`. Its settings are kept there if it starts.
+int run_and_keep(const NodePreset& preset, const Parsed& parsed);
+
+inline constexpr const char* kTokenCodes =
+    "5 refused, 10 token cut short, 11 mistyped, 12 used up, 13 expired, 14 withdrawn, 124 its issuer does not answer";
+
+// Overwrites tokens among the arguments, which every user of the machine can read. Call it after copying them.
+void hide_tokens(int argc, char** argv);
+
+}  // namespace cli
+}  // namespace grapevine

@@ -1,0 +1,158 @@
+#pragma once
+
+// The table of a node's settings. Each has a flag, an environment variable, a key in the configuration file, a default
+// and a rule. The first of these four sources that has a value wins; lists are not merged.
+//
+// - `grapevine init` and `join` keep their settings in the data directory, in the format of the configuration file.
+//   These come last before the defaults. A node that is given neither a mesh nor a data directory looks for them in
+//   default_node_dir().
+// - An unknown key in the file is an error that names the file, the line and the key.
+// - An unknown MESH_* variable is only a warning, because other programs share the environment.
+// - An empty variable counts as unset.
+
+#include <array>
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <grapevine/node.hpp>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "cli/toolkit/file.hpp"
+#include "cli/toolkit/flags.hpp"
+
+namespace grapevine {
+namespace [[gnu::visibility("hidden")]] cli {
+
+enum class SettingId : std::uint8_t {
+    mesh,
+    type,
+    bind,
+    seeds,
+    data_dir,
+    gossip_interval,
+    staleness,
+    cpu_budget,
+    memory_budget,
+    log,
+    log_format,
+    clock_offset,
+    mdns,
+    fabric,
+    fabric_seeds,
+    authority,
+    ticket,
+    advertise,
+    relays,
+    relay_ca,
+    serve_relay,
+    dns_origin,
+    pkarr,
+    dht_bootstrap,
+    allow_faults,
+    stream_outage,
+    stream_memory,
+    expose,
+    allow,
+    proxy_protocol,
+    forward,
+    dumbpipe,
+    keep,
+    retention_size,
+    retention_age,
+    quota,
+    token,
+    join_timeout,
+    ephemeral
+};
+inline constexpr std::size_t kSettingCount = 39;
+
+struct Setting {
+    SettingId id;
+    std::string_view name;  // Of its flag, "--mesh"; as Flag has them, also the next three.
+    Arity arity;
+    std::string_view value;
+    std::string_view help;
+    std::string_view fallback;  // The default, empty for none.
+    std::string_view variable;  // "MESH_ID"
+    std::string_view key;       // In the file: "mesh"
+    base::Status (*check)(const Setting& setting, const std::string& item);
+};
+
+// In the order of SettingId.
+const std::array<Setting, kSettingCount>& settings_table();
+
+struct SettingValue {
+    std::vector<std::string> items;
+    std::string origin;  // "flag --mesh", "environment MESH_ID", "file <path>:<line>", "default", "program"
+    [[nodiscard]] std::string text() const;  // Items joined by commas.
+};
+
+inline constexpr const char* kKeptSettingsFile = "settings.toml";
+
+using Environment = std::function<const char*(const char* name)>;
+
+// Every setting with its value and origin, checked one by one; the node's options come from it.
+class Settings {
+public:
+    // A preset with a type fixes it: flag, variable and key of the type are not looked at. Its budgets are defaults.
+    enum class Home : std::uint8_t { default_node_dir, none };
+    static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
+                                       Home home = Home::default_node_dir);
+
+    [[nodiscard]] const SettingValue& at(SettingId id) const { return values_[static_cast<std::size_t>(id)]; }
+    // The configuration file that was read, empty if there is none.
+    [[nodiscard]] const std::filesystem::path& file() const { return file_; }
+    // Reads the files that settings name. Errors: mesh or type missing, staleness under three gossip intervals, a file
+    // that cannot be read or is no ticket or list.
+    [[nodiscard]] base::Result<NodeOptions> node_options() const;
+    [[nodiscard]] ForwardingOptions forwarding() const;
+    // The token, read from its file if need be. It is not among node_options(), because a pipe can be read only once.
+    // Empty: there is none. No error quotes it.
+    [[nodiscard]] base::Result<std::string> token() const;
+    // What `init` and `join` keep: the values of flags and variables, and those that were kept before. Never the token.
+    [[nodiscard]] std::string kept_text() const;
+
+private:
+    base::Result<FileValues> read_file(const Parsed& flags, const Environment& environment);
+    // From the first place that has it.
+    [[nodiscard]] SettingValue find(const Setting& setting, const Parsed& flags, const Environment& environment,
+                                    const FileValues& file, const NodePreset& preset) const;
+    base::Status add_kept(const std::filesystem::path& data_dir);
+    base::Status check() const;
+    void write_times();
+    [[nodiscard]] std::uint64_t number(SettingId id) const;
+    [[nodiscard]] bool is_on(SettingId id) const { return at(id).text() == "true" || at(id).text() == "1"; }
+    [[nodiscard]] base::Duration time(SettingId id) const;
+    base::Status read_admission(NodeOptions& options) const;
+    [[nodiscard]] base::Error blame(SettingId id, const base::Error& error) const;
+
+    std::array<SettingValue, kSettingCount> values_;
+    std::filesystem::path file_;
+    std::string token_;  // Its value in values_ is a placeholder, so that nothing can show it.
+};
+
+// The flags of the table, and --config FILE; without --type if the type is fixed.
+std::vector<Flag> node_flags(std::string_view fixed_type);
+
+// Names of MESH_* variables in `environment` ("NAME=value") that no setting has.
+std::vector<std::string> unknown_variables(char** environment);
+
+// The mesh and type rule: [a-z0-9][a-z0-9-]{0,62}.
+bool is_name(std::string_view text);
+
+// $XDG_CONFIG_HOME/grapevine/config.toml, or under ~/.config; empty without a home.
+std::filesystem::path default_config_file(const Environment& environment);
+// The first of $STATE_DIRECTORY (systemd), else $XDG_STATE_HOME/grapevine, or under ~/.local/state; empty without a
+// home.
+std::filesystem::path default_state_dir(const Environment& environment);
+// The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home, or none, it
+// is that of the service grapevine@default: /var/lib/grapevine/default.
+std::filesystem::path default_node_dir(const Environment& environment);
+
+}  // namespace cli
+}  // namespace grapevine

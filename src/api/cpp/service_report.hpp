@@ -1,0 +1,58 @@
+#pragma once
+
+// Reports the node's state to a service manager such as systemd (sd_notify(3)).
+//
+//  1. "READY=1" is sent when the node has a neighbour, or at once if it has no seeds. If its seeds do not answer, it is
+//     sent after kAloneMax, because the node must stay up to be found. The status then says what is wrong.
+//  2. The status is one line with the number of neighbours and the health issues. It is sent when it changes.
+//  3. The loop sends the watchdog's keep-alives, so the manager restarts a process whose loop is stuck.
+//  4. Without a manager there is no timer and no descriptor.
+
+#include <optional>
+#include <string>
+
+#include "base/time.hpp"
+#include "host/host.hpp"
+#include "host/service_manager.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine {
+
+class ServiceReport {
+public:
+    static constexpr base::Duration kAloneMax = std::chrono::seconds(20);  // systemd gives a start 90 s by default.
+    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(200);  // Until it is ready.
+    static constexpr base::Duration kStatusEvery = std::chrono::seconds(10);      // Afterwards.
+
+    // Warnings about the manager's variables go to the log.
+    ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment);
+    ~ServiceReport();
+    ServiceReport(const ServiceReport&) = delete;
+    ServiceReport& operator=(const ServiceReport&) = delete;
+
+    enum class Expects : std::uint8_t { nobody, peers };  // Whether there is anybody to join through.
+    // The node listens. `host` lives until stopping().
+    void begin(io::Host& host, Expects expects);
+    // Settings are being read again; reloaded() follows.
+    void reloading();
+    void reloaded();
+    // The node begins to leave.
+    void stopping();
+
+private:
+    [[nodiscard]] bool is_in_mesh() const;
+    [[nodiscard]] std::string status() const;
+    void look();
+    void look_later();
+
+    io::Runtime& runtime_;
+    std::optional<io::ServiceManager> manager_;
+    io::Host* host_ = nullptr;
+    Expects expects_ = Expects::nobody;
+    base::TimePoint began_{};
+    bool ready_ = false;  // The manager has taken "READY=1".
+    std::string said_;    // The last status that it took.
+    std::optional<io::TaskId> timer_;
+};
+
+}  // namespace grapevine

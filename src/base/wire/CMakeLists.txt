@@ -1,0 +1,1 @@
+grapevine_layer(base_wire DEPENDS base LABELS golden)

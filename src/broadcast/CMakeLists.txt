@@ -1,1 +1,0 @@
-grapevine_layer(broadcast DEPENDS base wire telemetry)

@@ -1,1 +1,0 @@
-grapevine_layer(capi DEPENDS grapevine)

@@ -1,0 +1,105 @@
+#pragma once
+
+// One subcommand of grapevine: its flags, its help text and its function. program.cpp parses the command line and calls
+// it. Shell completion reads the same tables.
+//
+// Of a command of the second program, grapevine-tools, the first program knows only the name and the summary. It
+// replaces itself with grapevine-tools (execv) before it parses anything. So the process id, the arguments, the
+// environment, the standard streams and the dispositions of signals are those that the caller gave.
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/toolkit/flags.hpp"
+
+namespace grapevine::apps {
+
+struct Arguments {
+    std::string text;  // "NAME [TEXT]"; as shown in the usage line.
+    std::size_t min = 0;
+    std::size_t max = 0;
+};
+
+struct Command {
+    std::string name;       // "ls", or noun and verb: "key new".
+    Arguments arguments{};  // None, unless it says so.
+    std::string summary{};  // One line of the list of commands.
+    std::string details{};  // More words for its own --help.
+    std::string codes{};    // Its exit codes.
+    std::string closing{};  // Instead of the codes: paragraphs that end the help and tell them.
+    std::vector<cli::Flag> flags{};
+    std::function<int(const cli::Parsed& parsed)> run{};  // Empty: grapevine-tools runs it.
+};
+
+// A command's own flags, and a table of those that it shares with others.
+std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vector<cli::Flag>& shared);
+inline constexpr cli::Flag kJsonFlag{"--json", cli::Arity::none, "", "one JSON object"};
+
+// Each in the file of its name.
+Command init_command();
+Command join_command();  // In init.cpp.
+Command invite_command();
+Command invites_command();  // In invite.cpp.
+Command members_command();
+Command remove_command();
+Command peer_command();
+Command peers_command();  // In peer.cpp.
+Command node_command();
+Command serve_command();
+Command ls_command();
+Command status_command();
+Command health_command();
+Command ping_command();
+Command send_command();
+Command request_command();  // In send.cpp.
+Command pub_command();
+Command sub_command();
+Command topics_command();
+Command purge_command();
+Command expose_command();
+Command forward_command();
+Command services_command();
+Command connections_command();  // These four in forward.cpp.
+Command dial_command();
+int run_why_service(const cli::Parsed& parsed);  // In dial.cpp.
+Command resolve_command();
+Command cache_command();
+Command why_command();
+Command bench_command();
+Command ledger_command();
+Command netcheck_command();
+Command log_level_command();
+Command gossip_command();
+Command listen_command();
+Command connect_command();
+Command relay_command();
+Command key_new_command();
+Command key_show_command();
+Command ticket_show_command();
+Command mesh_create_command();
+Command mesh_admit_command();  // These two in mesh_sign.cpp.
+Command mesh_delegate_command();
+Command mesh_revoke_command();
+Command mesh_give_command();
+Command mesh_trust_command();
+Command mesh_distrust_command();  // These three in mesh_give.cpp.
+Command mesh_show_command();
+Command config_command();
+Command completion_command(std::vector<Command> (*commands)());  // Completes what `commands` gives.
+
+// The commands of both programs, in the order of the help.
+std::vector<Command> all_commands();
+
+// `commands` as one command line.
+cli::CommandLine program_line(const std::vector<Command>& commands);
+
+// The main function of both programs.
+int run_program(const std::vector<Command>& commands, int argc, char** argv);
+
+// On stdout. 0 if all was written, else 1; run_program() ends with 1 then, whatever the command does with this.
+int print(std::string_view text);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,60 @@
+// `grapevine members`: who is admitted to a closed mesh, present or not.
+
+#include <algorithm>
+
+#include "cli/command.hpp"
+#include "cli/members/member_text.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/terminal.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+std::string role_cell(const boost::json::object& row) {
+    if (flag_in(row, "is_issuer")) return "issuer, ends " + when_cell(row, "issuer_until_unix_s");
+    return flag_in(row, "is_ephemeral") ? "ephemeral" : flag_in(row, "is_renewed") ? "member" : "member, not renewed";
+}
+
+std::string roster_text(const boost::json::object& answer) {
+    std::vector<std::vector<Cell>> rows;
+    for (const boost::json::object* row : objects_in(answer, "members")) {
+        const std::string state = text_in(*row, "state");
+        rows.push_back({{text_in(*row, "name")},
+                        {state, state == "present"   ? Tint::good
+                                : state == "removed" ? Tint::bad
+                                                     : Tint::dim},
+                        {role_cell(*row)},
+                        {when_cell(*row, "first_seen_unix_s")},
+                        {state == "present" ? "now" : when_cell(*row, "last_seen_unix_s")},
+                        {state == "removed" ? "-" : when_cell(*row, "expires_unix_s")},
+                        {text_in(*row, "token_id").empty() ? "-" : text_in(*row, "token_id").substr(0, 8)},
+                        {topics_cell(*row)}});
+    }
+    std::ranges::sort(rows, {}, [](const std::vector<Cell>& row) { return row.front().text; });
+    return table_text(inspect_terminal(1),
+                      {{"NAME"},
+                       {"STATE"},
+                       {"ROLE"},
+                       {"FIRST SEEN", Align::left, 2},
+                       {"LAST SEEN"},
+                       {"TICKET ENDS"},
+                       {"TOKEN", Align::left, 3},
+                       {"TOPICS", Align::left, 1}},
+                      std::move(rows));
+}
+
+}  // namespace
+
+Command members_command() {
+    return {.name = "members",
+            .summary = "list who is admitted to this closed mesh, also those that are away",
+            .details =
+                "Any member can tell. It lists those that it has seen, until their tickets can no longer be renewed.",
+            .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
+            .flags = joined_flags({kJsonFlag}, query_flags()),
+            .run = [](const cli::Parsed& parsed) {
+                return show_reply(parsed, ask_for_list(parsed, "members"), roster_text);
+            }};
+}
+
+}  // namespace grapevine::apps

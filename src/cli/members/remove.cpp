@@ -1,0 +1,249 @@
+// `grapevine remove`: through an issuer, or with the authority's key, which can also revoke an issuer.
+
+#include <set>
+
+#include <boost/json/serialize.hpp>
+
+#include "base/durations.hpp"
+#include "base/encoding.hpp"
+#include "cli/command.hpp"
+#include "cli/members/member_text.hpp"
+#include "cli/mesh/mesh_options.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/text.hpp"
+#include "cli/toolkit/json.hpp"
+#include "services/admission/core/authority.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/core/issuer.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+struct KnownMember {
+    std::string name;
+    wire::AdmissionTicket ticket;
+    std::uint64_t first_seen_unix_s = 0;
+    bool is_removed = false;
+};
+
+// What the authority is about to sign, and whom that removes.
+struct RemovalPlan {
+    std::vector<wire::SignedRecord> records;
+    std::vector<std::string> names;
+    std::vector<std::string> notes{};
+};
+
+std::vector<KnownMember> members_in(const boost::json::object& answer) {
+    std::vector<KnownMember> members;
+    for (const boost::json::object* row : objects_in(answer, "members"))
+        if (auto ticket = wire::parse_admission_text(text_in(*row, "ticket")))
+            members.push_back({text_in(*row, "name"), std::move(ticket->value), number_in(*row, "first_seen_unix_s"),
+                               text_in(*row, "state") == "removed"});
+    return members;
+}
+
+base::Result<KnownMember> member_named(Respondent& node, const std::string& name) {
+    const auto reply = node.ask(boost::json::serialize(
+        boost::json::object{{"op", "members"}, {"name", cli::json_text(name)}, {"signed", true}}));
+    if (!reply) return tl::unexpected(reply.error());
+    if (auto members = members_in(reply->value); !members.empty()) return std::move(members.front());
+    KnownMember unknown{name, {}};  // Only a whole id gets here.
+    unknown.ticket.node = base::EndpointId::parse(name).value_or(base::EndpointId{});
+    unknown.ticket.expires_unix_s = wall_now().unix_ms / 1000 + wire::kIssuerPeriodMaxS;
+    return unknown;
+}
+
+base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
+    const std::string text = parsed.text("--since");
+    const std::uint64_t now_s = wall_now().unix_ms / 1000;
+    if (text == "now") return now_s + 1;
+    if (const auto date = admission::parse_utc(text)) return date;
+    const auto ago =
+        base::parse_duration("--since", text, {std::chrono::seconds(1), std::chrono::seconds(wire::kIssuerPeriodMaxS)});
+    if (ago) return now_s - static_cast<std::uint64_t>(*ago / std::chrono::seconds(1));
+    return base::invalid(
+        "--since: is required for an issuer: when it was stolen, as 2027-01-15T08:00:00Z or as 3d for days ago; or "
+        "'now' to keep all that it has admitted");
+}
+
+base::Result<RemovalPlan> plan_removal(const io::Authority& authority, const KnownMember& member) {
+    const wire::AdmissionTicket& ticket = member.ticket;
+    const base::WallTime wall = wall_now();
+    const wire::Removal removal{ticket.node, std::max(wall.unix_ms, ticket.admitted_unix_ms())};
+    auto record =
+        wire::sign_record(authority.key, {authority.mesh, admission::removal_expiry(&ticket, wall), {}, removal});
+    if (!record) return tl::unexpected(record.error());
+    return RemovalPlan{{std::move(*record)}, {member.name}};
+}
+
+// The node's records, by whether they outlast the issuer's revocation.
+struct SortedRecords {
+    std::vector<wire::MeshRecord> trusted;  // The issuer's, from before the theft.
+    admission::Records standing;            // Those, and all that do not rest on it.
+    std::vector<std::string> void_peerings;
+};
+
+// Whether the authority's signature would make this removal void a ticket that its issuer could not.
+bool is_beyond_its_signer(const wire::MeshRecord& record, const std::vector<KnownMember>& members) {
+    const auto* removal = std::get_if<wire::Removal>(&record.content);
+    return removal != nullptr && std::ranges::any_of(members, [&](const KnownMember& member) {
+               const wire::AdmissionTicket& ticket = member.ticket;
+               return ticket.node == removal->node &&
+                      (ticket.is_issuers_own() ||
+                       !wire::check_within({ticket.types, {}}, record.certificate->value.rights));
+           });
+}
+
+SortedRecords sort_records(const boost::json::object& known, const std::vector<KnownMember>& members,
+                           const base::EndpointId& issuer, std::uint64_t since) {
+    SortedRecords sorted;
+    for (const boost::json::object* row : objects_in(known, "records")) {
+        const auto record =
+            wire::read_record(base::base64_decode(text_in(*row, "record_base64")).value_or(base::Bytes()));
+        if (!record || record->value.mesh != text_in(known, "mesh")) continue;
+        const bool is_issuers = wire::rests_on(*record, issuer);
+        if (!is_issuers || number_in(*row, "learned_unix_s") < since) {
+            if (is_issuers && !is_beyond_its_signer(record->value, members)) sorted.trusted.push_back(record->value);
+            (void)sorted.standing.add(*record, {}, wall_now());
+        } else if (const auto* peering = std::get_if<wire::Peering>(&record->value.content)) {
+            sorted.void_peerings.push_back(peering->mesh);
+        }
+    }
+    return sorted;
+}
+
+// Only another issuer is heard by all members, because the thief cannot remove it.
+base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
+    if (text_in(known, "id") == issuer.ticket.node.hex())
+        return base::invalid(issuer.name + ": cannot tell of its own theft; type this on another issuer's host");
+    if (flag_in(known, "is_issuer")) return {};
+    return base::fail(base::ErrorCode::denied, text_in(known, "node") +
+                                                   " is no issuer, so the thief can shut it out; first type "
+                                                   "'grapevine mesh delegate --authority FILE'");
+}
+
+// It may have had several certificates, so the longest ticket life of any member counts.
+wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<KnownMember>& members,
+                                  std::string mesh) {
+    wire::IssuerCertificate limits{std::move(mesh), issuer.ticket.node, {}};
+    for (const KnownMember& member : members)
+        if (const auto& issuance = member.ticket.issuance)
+            limits.ticket_life_s = std::max(limits.ticket_life_s, issuance->certificate.value.ticket_life_s);
+    return limits;
+}
+
+base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const io::Authority& authority,
+                                          const KnownMember& issuer) {
+    const auto since = since_of(parsed);
+    const auto known = since ? node.ask(R"({"op":"members","signed":true})") : tl::unexpected(since.error());
+    if (!known) return tl::unexpected(known.error());
+    if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
+    std::set<base::EndpointId> spared;
+    for (const std::string& name : parsed.list("--keep")) {
+        const auto member = member_named(node, name);
+        if (!member) return tl::unexpected(member.error());
+        if (member->first_seen_unix_s == 0)
+            return base::invalid("--keep: this node has never seen " + base::printable(name) +
+                                 ", so it needs a new token");
+        spared.insert(member->ticket.node);
+    }
+    const std::vector<KnownMember> members = members_in(known->value);
+    SortedRecords sorted = sort_records(known->value, members, issuer.ticket.node, *since);
+    std::vector<wire::AdmissionTicket> kept;
+    RemovalPlan plan{{}, {issuer.name}};
+    for (const KnownMember& member : members) {
+        const base::EndpointId& id = member.ticket.node;
+        if (id == issuer.ticket.node || sorted.standing.voiding(authority.key.id(), member.ticket) != nullptr) continue;
+        if (member.first_seen_unix_s < *since || spared.contains(id)) {
+            kept.push_back(member.ticket);
+            if (member.is_removed) plan.notes.push_back(member.name + " comes back, because the thief has removed it");
+        } else if (id.hex() == text_in(known->value, "id")) {
+            return base::invalid(
+                "--since: " + member.name + " has known the mesh only since " +
+                admission::utc_text(member.first_seen_unix_s) +
+                "; type this on an older member's host, or name this one and all others that stay with --keep");
+        } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
+            plan.names.push_back(member.name);
+        }
+    }
+    for (const std::string& mesh : sorted.void_peerings)
+        plan.notes.push_back("the peering with mesh " + mesh +
+                             " ends, because the thief has changed it; 'grapevine peer' makes it again");
+    plan.notes.push_back("the key of " + issuer.name + " is out for good, and no token admits it again");
+    auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
+                                            std::move(sorted.trusted), wall_now());
+    if (!records) return tl::unexpected(records.error());
+    plan.records = std::move(*records);
+    return plan;
+}
+
+int remove_by_authority(const cli::Parsed& parsed) {
+    const auto authority = authority_of(parsed);
+    if (!authority) return cli::fail_with(authority.error());
+    auto node = connect_any(parsed);
+    const auto member = node ? member_named(*node, parsed.positionals[0]) : tl::unexpected(node.error());
+    if (!member) return fail_query(member.error());
+    const bool is_issuer = member->ticket.is_issuers_own() || parsed.has("--since");
+    const auto plan =
+        is_issuer ? plan_revocation(parsed, *node, *authority, *member) : plan_removal(*authority, *member);
+    if (!plan) return fail_query(plan.error());
+    const bool is_dry = parsed.has("--dry-run");
+    for (const wire::SignedRecord& record : is_dry ? std::vector<wire::SignedRecord>() : plan->records) {
+        const auto told = node->ask(boost::json::serialize(
+            boost::json::object{{"op", "record"}, {"record_base64", base::base64_encode(record.envelope)}}));
+        if (!told) return fail_query(told.error());
+        if (record == plan->records.back()) warn_if_alone(told->value);
+    }
+    for (const std::string& note : plan->notes)
+        cli::complain(note);
+    if (parsed.has("--json"))
+        return print(cli::json_line({{"removed", cli::json_texts(plan->names)}, {"dry_run", is_dry}}));
+    return print((is_dry ? "would remove " : "removed ") + joined(plan->names) + '\n');
+}
+
+int run_remove(const cli::Parsed& parsed) {
+    if (parsed.has("--authority")) return remove_by_authority(parsed);
+    for (const char* flag : {"--since", "--keep", "--dry-run"})
+        if (parsed.has(flag)) return cli::fail_usage(std::string(flag) + ": needs --authority");
+    const auto reply = ask_issuer(parsed, {{"op", "remove"}, {"name", cli::json_text(parsed.positionals[0])}});
+    return show_reply(parsed, reply, [](const boost::json::object& answer) {
+        warn_if_alone(answer);
+        if (const std::uint64_t away = number_in(answer, "away"); away > 0)
+            cli::complain(std::to_string(away) +
+                          " of the other members are away, and accept it until they meet one that knows");
+        if (const auto tokens = texts_in(answer, "open_token_ids"); !tokens.empty())
+            cli::complain("tokens that are still good: " + joined(tokens) +
+                          "; if its host had one: grapevine invites --withdraw ID");
+        if (flag_in(answer, "was_keeper"))
+            cli::complain(
+                "it was a keeper: events of which it had the only copy cannot be read, unless it is invited again");
+        return "removed " + text_in(answer, "name") + '\n';
+    });
+}
+
+}  // namespace
+
+Command remove_command() {
+    return {
+        .name = "remove",
+        .arguments = {"NAME", 1, 1},
+        .summary = "remove a node from this closed mesh, also one that is away",
+        .details =
+            "Type it on the host of an issuer, or with --authority on that of any member. Every connected member drops "
+            "the node within "
+            "seconds, and the others when they are back. It needs a new token to return. An issuer can only be removed "
+            "with --authority on another issuer's host, "
+            "and with it go the nodes that it has admitted --since a time: those that the node which is asked had not "
+            "seen before.",
+        .codes = kIssuerCodes,
+        .flags = joined_flags({{"--authority", cli::Arity::one, "FILE", "sign with the mesh's authority"},
+                               {"--since", cli::Arity::one, "TIME",
+                                "of an issuer: when it was stolen, as 2027-01-15T08:00:00Z, 3d (ago) or now"},
+                               {"--keep", cli::Arity::many, "NAME", "of an issuer: this node stays all the same"},
+                               {"--dry-run", cli::Arity::none, "", "with --authority: only say who would be removed"},
+                               kJsonFlag},
+                              query_flags()),
+        .run = run_remove};
+}
+
+}  // namespace grapevine::apps

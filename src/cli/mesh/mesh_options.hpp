@@ -1,0 +1,63 @@
+#pragma once
+
+// The options that the `grapevine mesh` commands share: the period of validity, the node, and the current date.
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "cli/toolkit/flags.hpp"
+#include "host/files/authority_file.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::apps {
+
+inline constexpr std::uint64_t kLifetimeDaysMax = 36'500;
+
+// The wall clock of this machine.
+base::WallTime wall_now();
+
+// Exactly one of --for, at least a minute and at most kLifetimeDaysMax, and --until: when it ends, in seconds since the
+// epoch.
+base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime wall);
+
+// The authority in the file of --authority, for the mesh of --mesh if that is given.
+inline constexpr cli::Flag kAuthorityFlag{"--authority", cli::Arity::one, "FILE", "the mesh's authority; required"};
+base::Result<io::Authority> authority_of(const cli::Parsed& parsed);
+
+// --publish, --subscribe and --keep.
+std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);
+// The same as members of a request.
+void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request);
+
+// --ticket-life and --grace; and a certificate by them and by the flag `lasts`, for all types and topics.
+std::vector<cli::Flag> certificate_flags();
+inline constexpr std::string_view kCertificateLife = "260w";  // Five years, as an intermediate authority of X.509 has.
+base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts);
+
+// A node's id, or an endpoint ticket that has it.
+base::Result<base::EndpointId> parse_node_id(std::string_view flag, std::string_view text);
+
+// An authority's public id, or its file.
+base::Result<base::EndpointId> parse_authority_id(std::string_view flag, const std::string& text);
+
+struct Admitted {
+    std::string authority;         // The public id.
+    std::filesystem::path ticket;  // "admission" in the data directory for a member, "visit-MESH" for a visitor.
+};
+// Admits the node of a data directory to a closed mesh of a run, for kClusterTicketDays. The mesh's authority is
+// "MESH.authority" in the run's directory, which is made if there is none, as is the node's key.
+inline constexpr std::uint64_t kClusterTicketDays = 365;
+base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std::string& mesh,
+                                const std::filesystem::path& data_dir, wire::AdmissionUse use);
+
+std::vector<std::string> split_commas(std::string_view text);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,36 @@
+#pragma once
+
+// Reads and checks an admission ticket or a record that is given on the command line, for `grapevine mesh
+// show` and `give`.
+
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "cli/toolkit/text.hpp"
+#include "host/files/authority_file.hpp"
+#include "services/admission/core/examination.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::apps {
+
+using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, io::Authority>;
+
+// The text of a ticket or a record, or a file that holds one; or an authority's file. "-" is stdin.
+base::Result<SignedArgument> read_signed_argument(const std::string& word);
+
+// Whether it holds now, and if not, by which rule and with which exit code.
+struct Holding {
+    std::string cause{};  // As admission::name has it; empty: it holds.
+    std::string text{};
+    cli::Exit exit = cli::Exit::done;
+};
+
+// By the very rules of a node, and the clock of this machine: whether the ticket admits this node as what it says, and
+// a member as `type`.
+Holding judge_ticket(const wire::SignedTicket& ticket, const admission::Rules& rules, const base::EndpointId& node,
+                     std::string_view type);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,63 @@
+#pragma once
+
+// Asks all local nodes for their directories at once, and merges the answers into one list.
+//
+// Rules
+//  1. Each node has one row. Its own answer wins, or else the most recent information about it.
+//  2. Its accusers are the union of those in all answers.
+//  3. A local node that does not answer is still listed, with the reason. After the first answer, the others have
+//     kPatience.
+//  4. If nodes use the same mesh name but do not know each other, the list says so.
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "host/control/control_ask.hpp"
+#include "host/control/node_registry.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::apps {
+
+struct DirectoryAnswer {
+    io::NodeRecord node;
+    base::Result<boost::json::object> directory;  // {"op":"ls"}, or why there is none.
+};
+
+class DirectoryRound {
+public:
+    static constexpr base::Duration kPatience = std::chrono::seconds(1);
+    // In the order of `nodes`. Called once, and may destroy the round.
+    using Done = std::function<void(std::vector<DirectoryAnswer> answers)>;
+
+    DirectoryRound(io::Runtime& runtime, std::vector<io::NodeRecord> nodes, base::Duration timeout, Done done);
+    ~DirectoryRound();
+    DirectoryRound(const DirectoryRound&) = delete;
+    DirectoryRound& operator=(const DirectoryRound&) = delete;
+
+private:
+    void ask(std::size_t at);
+    void take(std::size_t at, base::Result<boost::json::object> directory);
+    void end_after(base::Duration delay);
+    void finish();
+
+    io::Runtime& runtime_;
+    base::Duration timeout_;
+    Done done_;
+    std::vector<DirectoryAnswer> answers_;
+    std::vector<std::unique_ptr<io::ControlAsk>> asks_;
+    std::size_t open_ = 0;
+    bool heard_ = false;
+    std::optional<io::TaskId> end_;
+};
+
+// One object as {"op":"ls"} gives it; that of one node is as it came. Of several there is `asked`, a list of names,
+// instead of `name`, `silent`: those that did not answer, with `name`, `id`, `pid` and `error`, and `health`: a list
+// with the `name` of each that did, and `apart`: of each mesh that is in parts its name, and the names of two nodes
+// that do not know each other. Rows are sorted by name.
+boost::json::object merge_directories(const std::vector<DirectoryAnswer>& answers);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,337 @@
+// `grapevine ls`: the nodes of all meshes, as those that run on this machine know them.
+//
+// With --watch one node of each mesh is listened to: another one takes over when it ends or falls silent. On a terminal
+// the table is drawn anew in place once a second, with the newest events below it; elsewhere events follow it line by
+// line, as words or as JSON.
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <boost/json.hpp>
+
+#include "base/encoding.hpp"
+#include "cli/command.hpp"
+#include "cli/node/fabric_view.hpp"
+#include "cli/shared/event_text.hpp"
+#include "cli/shared/health_text.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/node_view.hpp"
+#include "cli/shared/numbers.hpp"
+#include "cli/shared/query.hpp"
+#include "cli/shared/terminal.hpp"
+#include "cli/toolkit/json.hpp"
+#include "host/control/node_follower.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using boost::json::object;
+
+constexpr std::size_t kStateColumn = 8;
+
+std::size_t count_of(const object& row, std::string_view key) {
+    const boost::json::value* list = row.if_contains(key);
+    return list != nullptr && list->is_array() ? list->get_array().size() : 0;
+}
+
+// What nodes say of themselves, by their names.
+using States = std::map<std::string, std::string>;
+
+States states_in(const object& directory) {
+    States states;
+    if (const object* own = object_in(directory, "health")) states[text_in(directory, "name")] = text_in(*own, "state");
+    for_each_row(directory, "health",
+                 [&](const object& node) { states[text_in(node, "name")] = text_in(node, "state"); });
+    return states;
+}
+
+// Others know of a node that it lives; how it is, only itself.
+Cell state_cell(const object& row, const States& states) {
+    const std::size_t accusers = count_of(row, "suspected_by");
+    if (accusers > 0) return {"suspected by " + std::to_string(accusers), Tint::warn};
+    if (const auto* cut = row.if_contains("cut_off"); cut != nullptr && *cut == true) return {"cut off", Tint::warn};
+    const auto own = states.find(text_in(row, "name"));
+    if (own == states.end() || own->second.empty() || own->second == "healthy") return {"ok", Tint::good};
+    return {base::printable(own->second), own->second == "critical" ? Tint::bad : Tint::warn};
+}
+
+// The first that is its own: all nodes of a mesh may have one relay.
+std::string address_of(const object& row) {
+    const boost::json::value* list = row.if_contains("addrs");
+    if (list != nullptr && list->is_array())
+        for (const boost::json::value& addr : list->get_array())
+            if (addr.is_string() && addr.get_string().find("://") == boost::json::string::npos)
+                return std::string(addr.get_string());
+    return std::string(first_in(row, "addrs"));
+}
+
+std::vector<Cell> cells_of(const object& row, const States& states) {
+    const bool self = text_in(row, "known_via") == "self";
+    return {{base::printable(text_in(row, "name")), self ? Tint::bold : Tint::plain},
+            {base::printable(text_in(row, "id").substr(0, 10)), Tint::dim},
+            {base::printable(address_of(row))},
+            {std::to_string(count_of(row, "neighbors"))},
+            {short_number(real_in(row, "cpu_millicores") / 10.0)},
+            {memory_text(number_in(row, "memory_kib"))},
+            {duration_text(number_in(row, "age_ms"))},
+            {base::printable(text_in(row, "known_via"))},
+            state_cell(row, states)};
+}
+
+// A node that runs here and does not answer; perhaps others know of it.
+void add_silent(std::map<std::string, std::vector<Cell>>& rows, const object& node) {
+    const std::string id = text_in(node, "id");
+    std::vector<Cell>& cells = rows[id];
+    if (cells.empty()) {
+        cells.assign(kStateColumn, {"-"});
+        cells[0] = {base::printable(text_in(node, "name"))};
+        cells[1] = {base::printable(id.substr(0, 10)), Tint::dim};
+        cells.emplace_back();
+    }
+    cells[kStateColumn] = {base::printable(text_in(node, "error")), Tint::bad};
+}
+
+// Of an answer to {"op":"ls"}, or of several (fabric_view.hpp): a row a node, in the order of their names.
+std::vector<std::string> directory_lines(const Terminal& terminal, const object& directory) {
+    std::map<std::string, std::vector<Cell>> by_id;
+    const States states = states_in(directory);
+    for_each_row(directory, "nodes", [&](const object& row) { by_id[text_in(row, "id")] = cells_of(row, states); });
+    for_each_row(directory, "silent", [&](const object& node) { add_silent(by_id, node); });
+    std::vector<std::vector<Cell>> rows;
+    for (auto& [id, cells] : by_id)
+        rows.push_back(std::move(cells));
+    std::sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a[0].text < b[0].text; });
+    return table_lines(terminal,
+                       {{"NAME"},
+                        {"ID", Align::left, 4},
+                        {"ADDRESS", Align::left, 2},
+                        {"PEERS", Align::right, 1},
+                        {"CPU %", Align::right, 3},
+                        {"MEMORY", Align::right, 3},
+                        {"AGE", Align::right},
+                        {"VIA", Align::left, 5},
+                        {"STATE"}},
+                       std::move(rows));
+}
+
+constexpr base::Duration kEvery = std::chrono::seconds(1);
+constexpr int kCostShare = 10;         // Asking takes at most one part in so many of the nodes' time.
+constexpr std::size_t kRecentMax = 8;  // Events below the table.
+constexpr std::size_t kRowsMin = 3;
+
+// Asks the nodes once, or with --watch again and again.
+class Ls {
+public:
+    Ls(const cli::Parsed& parsed, base::Duration timeout)
+        : parsed_(parsed),
+          timeout_(timeout),
+          watch_(parsed.has("--watch")),
+          form_(parsed.has("--json")                             ? Form::json
+                : watch_ && inspect_terminal(STDOUT_FILENO).live ? Form::table
+                                                                 : Form::words),
+          screen_(STDOUT_FILENO) {}
+    ~Ls() {
+        if (next_) runtime_.cancel(*next_);
+    }
+    Ls(const Ls&) = delete;
+    Ls& operator=(const Ls&) = delete;
+
+    int run() {
+        if (watch_) runtime_.on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) { end(0); });
+        look();
+        runtime_.run();
+        return code_;
+    }
+
+private:
+    enum class Form : std::uint8_t { table, words, json };  // The table is drawn in place.
+    // The node that tells of its mesh.
+    struct Observer {
+        io::NodeRecord node;
+        enum class State : std::uint8_t { opening, open, lost } state = State::opening;
+        std::unique_ptr<io::NodeFollower> follower;
+    };
+
+    void end(int code) {
+        code_ = code;
+        runtime_.stop();
+    }
+
+    void look() {
+        next_.reset();
+        auto nodes = asked_nodes(parsed_);  // Anew each time: they come and go.
+        if (!nodes) return end(fail_query(nodes.error()));
+        nodes_ = std::move(*nodes);
+        if (!watch_) return ask();
+        observe();
+        if (is_settled() && (!shown_ || form_ == Form::table))
+            ask();
+        else
+            look_again(shown_ ? kEvery : kEvery / 20);
+    }
+
+    void look_again(base::Duration delay) {
+        next_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] { look(); });
+    }
+
+    // Somebody of each mesh, and who was lost least often.
+    void observe() {
+        std::erase_if(observers_, [this](const auto& item) {
+            const bool lost = item.second.state == Observer::State::lost;
+            losses_[item.second.node.id] += lost ? 1 : 0;
+            return lost;
+        });
+        std::map<std::string, const io::NodeRecord*> best;
+        const auto rank = [this](const io::NodeRecord& node) {
+            return std::pair(losses_[node.id], node.type == kObserverType);
+        };
+        for (const io::NodeRecord& node : nodes_) {
+            const io::NodeRecord*& chosen = best[node.mesh];
+            if (chosen == nullptr || rank(node) < rank(*chosen)) chosen = &node;
+        }
+        for (const auto& [mesh, node] : best)
+            if (!observers_.contains(mesh)) listen_to(*node);
+    }
+
+    void listen_to(const io::NodeRecord& node) {
+        Observer& observer = observers_[node.mesh];
+        observer.node = node;
+        const auto state = [&observer](Observer::State now) { observer.state = now; };
+        observer.follower = std::make_unique<io::NodeFollower>(
+            runtime_, node.data_dir,
+            io::NodeFollower::Handlers{[state] { state(Observer::State::open); },
+                                       [this, &observer](const object& event) { take(observer.node, event); },
+                                       [](io::NodeFollower::Query, std::string_view) {},
+                                       [state](const base::Error&) { state(Observer::State::lost); }});
+    }
+
+    // Events that come after the first table must not be missed: everybody listens before it is asked for.
+    [[nodiscard]] bool is_settled() const {
+        return std::none_of(observers_.begin(), observers_.end(),
+                            [](const auto& item) { return item.second.state == Observer::State::opening; });
+    }
+
+    void ask() {
+        asked_ = runtime_.now();
+        round_ =
+            std::make_unique<DirectoryRound>(runtime_, nodes_, timeout_, [this](std::vector<DirectoryAnswer> answers) {
+                round_.reset();
+                show(answers);
+                look_again(std::max<base::Duration>(kEvery, kCostShare * (runtime_.now() - asked_)));
+            });
+    }
+
+    void show(const std::vector<DirectoryAnswer>& answers) {
+        const bool all_silent = std::none_of(
+            answers.begin(), answers.end(), [](const DirectoryAnswer& answer) { return answer.directory.has_value(); });
+        if (all_silent && !shown_) return end(fail_query(answers.front().directory.error()));
+        directory_ = merge_directories(answers);
+        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        std::string out = form_ == Form::json    ? cli::json_line(directory_)
+                          : form_ == Form::words ? lines_text(directory_lines(terminal, directory_))
+                                                 : "";
+        // Whoever reads a list that is too short should read why.
+        if (!watch_) return end(print(form_ == Form::json ? out : out + issues_of_asked(terminal, directory_)));
+        for_each_row(directory_, "nodes",
+                     [this](const object& row) { names_[text_in(row, "id")] = text_in(row, "name"); });
+        shown_ = true;
+        if (form_ == Form::table) return draw();
+        for (const std::string& line : std::exchange(recent_, {}))
+            out += line;
+        write(out);
+    }
+
+    void draw() {
+        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        std::vector<std::string> lines = directory_lines(terminal, directory_);
+        const std::size_t taken = recent_.size() + 2;
+        const std::size_t room = std::max(kRowsMin, terminal.rows > taken ? terminal.rows - taken : 0);
+        if (lines.size() > room) {
+            const std::size_t hidden = lines.size() - room + 1;
+            lines.resize(room - 1);
+            lines.push_back(tinted(terminal, Tint::dim, "and " + std::to_string(hidden) + " more"));
+        }
+        for (const std::string& line : recent_)
+            lines.push_back(tinted(terminal, Tint::dim, line));
+        screen_.draw(lines);
+    }
+
+    void take(const io::NodeRecord& from, const object& event) {
+        const std::string id = text_in(event, "id");
+        if (const std::string name = text_in(event, "name"); !name.empty() && !id.empty()) names_[id] = name;
+        std::string line;
+        if (form_ == Form::json) {
+            object out = event;
+            out["source"] = cli::json_text(from.name);
+            line = cli::json_line(out);
+        } else if (const std::string words = node_event_text(event, [this](const auto& of) { return name_of(of); });
+                   !words.empty()) {
+            const std::string at = clock_text(integer_in(event, "unix_ms") * 1000);
+            line = at + "  " + from.name + "  " + words + (form_ == Form::table ? "" : "\n");
+        }
+        if (line.empty()) return;
+        if (shown_ && form_ != Form::table) return write(line);
+        recent_.push_back(std::move(line));
+        if (form_ == Form::table && recent_.size() > kRecentMax) recent_.pop_front();
+    }
+
+    [[nodiscard]] std::string name_of(const std::string& id) const {
+        const auto found = names_.find(id);
+        return base::printable(found == names_.end() ? id.substr(0, 10) : found->second);
+    }
+
+    void write(const std::string& text) {
+        if (print(text) != 0) end(0);  // The reader went away.
+    }
+
+    const cli::Parsed& parsed_;
+    base::Duration timeout_;
+    bool watch_;
+    Form form_;
+    io::Runtime runtime_;
+    Screen screen_;
+    int code_ = 0;
+    bool shown_ = false;
+    std::vector<io::NodeRecord> nodes_;
+    std::map<std::string, std::string> names_;   // By id; whoever is gone keeps its name.
+    std::map<std::string, std::size_t> losses_;  // By id.
+    std::map<std::string, Observer> observers_;  // By mesh.
+    object directory_;
+    std::deque<std::string> recent_;  // Of a table the newest; else what came before the first.
+    std::unique_ptr<DirectoryRound> round_;
+    base::TimePoint asked_{};
+    std::optional<io::TaskId> next_;
+};
+
+int run_ls(const cli::Parsed& parsed) {
+    const auto timeout = query_timeout(parsed);
+    return timeout ? Ls(parsed, *timeout).run() : cli::fail_with(timeout.error());
+}
+
+}  // namespace
+
+Command ls_command() {
+    return {.name = "ls",
+            .summary = "list the nodes of all meshes, as the nodes of this machine know them",
+            .details =
+                "Every node of yours that runs here is asked for its directory; the table has each node that any of "
+                "them knows once. With --node or --data-dir it is the directory of that node, with --node MESH that of "
+                "the mesh's nodes.",
+            .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
+            .flags = joined_flags(
+                {{"--json", cli::Arity::none, "", "one JSON object; with --watch then one for each change"},
+                 {"--watch", cli::Arity::none, "", "go on showing it, and what happens, until interrupted"}},
+                query_flags()),
+            .run = run_ls};
+}
+
+}  // namespace grapevine::apps

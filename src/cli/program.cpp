@@ -1,0 +1,256 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <span>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "api/cpp/node_main.hpp"
+#include "cli/command.hpp"
+#include "cli/shared/programs.hpp"
+#include "cli/toolkit/version.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/log/stream_writer.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+constexpr std::string_view kClosing =
+    "Settings come from a flag, else a MESH_* variable, else the configuration file, else a default; `grapevine "
+    "config` "
+    "shows each with its origin. Results go to stdout, talk to stderr.\n\n"
+    "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
+
+// By task, those of a newcomer first.
+std::vector<cli::HelpSection> help_sections() {
+    return {
+        {"Start a mesh",
+         {"init", "invite", "join", "node", "ls"},
+         {"grapevine init home", "grapevine invite --type db", "grapevine join TOKEN", "grapevine ls"}},
+        {"Reach a TCP program",
+         {"expose", "forward", "dial", "services", "connections"},
+         {"grapevine expose pg 127.0.0.1:5432 --allow home.laptop", "grapevine forward 15432 home.db/pg"}},
+        {"Publish events, and send messages",
+         {"pub", "sub", "topics", "purge", "send", "request", "serve"},
+         {"grapevine pub acme/orders hello", "grapevine sub 'acme/**' --from start"}},
+        {"Find out what is wrong",
+         {"health", "why", "status", "ping", "netcheck", "top", "console", "resolve", "cache", "ledger", "log-level",
+          "config"},
+         {"grapevine why home.db"}},
+        {"Decide who is a member",
+         {"members", "remove", "invites", "peer", "peers", "mesh"},
+         {"grapevine remove home.laptop"}},
+        {"Read telemetry", {"collect", "trace", "boot", "spans", "metrics"}, {"grapevine trace ls"}},
+        {"Run many nodes on this machine",
+         {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events"},
+         {"grapevine up"}},
+        {"Test and measure", {"bench", "chaos", "test", "lab", "sim"}, {"grapevine chaos ls"}},
+        {"Keys, relays and iroh programs",
+         {"relay", "gossip", "listen", "connect", "key", "ticket"},
+         {"grapevine listen --echo"}},
+        {"The shell", {"completion"}, {"source <(grapevine completion bash)"}},
+    };
+}
+
+cli::CommandLine line_of(const Command& command, std::string name) {
+    cli::CommandLine line;
+    line.name = std::move(name);
+    line.arguments = command.arguments.text;
+    line.arguments_min = command.arguments.min;
+    line.arguments_max = command.arguments.max;
+    line.summary = command.summary;
+    line.details = command.details;
+    line.closing = command.codes.empty() ? command.closing : "Exit codes: " + command.codes;
+    line.flags = command.flags;
+    return line;
+}
+
+// The line of a noun, made when its first verb comes.
+cli::CommandLine& noun_in(cli::CommandLine& root, const std::string& noun) {
+    const auto found = std::find_if(root.commands.begin(), root.commands.end(),
+                                    [&](const cli::CommandLine& line) { return line.name == noun; });
+    if (found != root.commands.end()) return *found;
+    cli::CommandLine& line = root.commands.emplace_back();
+    line.name = noun;
+    line.summary = noun == "chaos"  ? "hurt a running mesh, and see whether it notices and heals"
+                   : noun == "test" ? "test a running mesh, also while it is hurt"
+                                    : "commands for a " + noun;
+    return line;
+}
+
+// `grapevine help up` is `grapevine up --help`.
+std::vector<std::string> without_help_word(std::vector<std::string> words) {
+    if (!words.empty() && words.front() == "help") {
+        words.erase(words.begin());
+        words.emplace_back("--help");
+    }
+    return words;
+}
+
+}  // namespace
+
+std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vector<cli::Flag>& shared) {
+    own.insert(own.end(), shared.begin(), shared.end());
+    return own;
+}
+
+namespace {
+
+std::vector<Command> closed_mesh_commands() {
+    return {init_command(),        invite_command(),     join_command(),          members_command(),
+            invites_command(),     remove_command(),     peer_command(),          peers_command(),
+            mesh_create_command(), mesh_admit_command(), mesh_delegate_command(), mesh_revoke_command(),
+            mesh_give_command(),   mesh_trust_command(), mesh_distrust_command(), mesh_show_command()};
+}
+
+// An entry with only a name and a summary is a command of grapevine-tools (tools/program.cpp).
+std::vector<Command> other_commands() {
+    return {
+        {.name = "up", .summary = "boot meshes of real node processes and show them live"},
+        {.name = "spawn", .summary = "start more nodes under a running grapevine up"},
+        {.name = "stop", .summary = "have nodes of a running grapevine up leave"},
+        {.name = "kill", .summary = "kill nodes of a running grapevine up, as by a crash"},
+        {.name = "restart", .summary = "stop nodes of a running grapevine up and start them again"},
+        {.name = "wedge", .summary = "stop the process of nodes of a running grapevine up where it stands"},
+        {.name = "resume", .summary = "let wedged nodes go on"},
+        {.name = "logs", .summary = "print the log of a node of a running grapevine up"},
+        {.name = "events", .summary = "print what happens under a running grapevine up, as it happens"},
+        node_command(),
+        serve_command(),
+        ls_command(),
+        status_command(),
+        health_command(),
+        ping_command(),
+        send_command(),
+        request_command(),
+        pub_command(),
+        sub_command(),
+        topics_command(),
+        purge_command(),
+        expose_command(),
+        forward_command(),
+        dial_command(),
+        services_command(),
+        connections_command(),
+        resolve_command(),
+        cache_command(),
+        why_command(),
+        bench_command(),
+        ledger_command(),
+        netcheck_command(),
+        log_level_command(),
+        {.name = "collect",
+         .summary = "receive traces, metrics and logs (OTLP/HTTP) and keep them for trace, boot, spans, metrics"},
+        {.name = "console", .summary = "serve the web console: the fabric as it is, and what is done to it"},
+        {.name = "top", .summary = "show the fabric as it is, full-screen, and what is wrong with it first"},
+        {.name = "trace ls", .summary = "list the traces that a collector has, the newest first"},
+        {.name = "trace show", .summary = "show one trace as a waterfall"},
+        {.name = "boot", .summary = "show the last start of a node as a waterfall"},
+        {.name = "spans", .summary = "show how often each span comes, and which has gone silent"},
+        {.name = "metrics", .summary = "list the metrics that a collector has, or show one with its course"},
+        gossip_command(),
+        listen_command(),
+        connect_command(),
+        relay_command(),
+        key_new_command(),
+        key_show_command(),
+        ticket_show_command(),
+        {.name = "lab nat", .summary = "show a mesh of real nodes behind home routers"},
+        {.name = "chaos ls", .summary = "list the ways to hurt a mesh, and what is expected of it"},
+        {.name = "chaos run", .summary = "hurt a running mesh once, and see who notices and whether it heals"},
+        {.name = "chaos soak", .summary = "hurt a running mesh again and again"},
+        {.name = "chaos replay", .summary = "do again what a soak did, by its report"},
+        {.name = "test ls", .summary = "list the tests of a running mesh"},
+        {.name = "test run", .summary = "test the nodes of a running grapevine up"},
+        {.name = "sim", .summary = "run a scenario in the simulator"},
+        config_command(),
+        completion_command(all_commands),
+    };
+}
+
+}  // namespace
+
+std::vector<Command> all_commands() {
+    std::vector<Command> commands = closed_mesh_commands();
+    std::ranges::move(other_commands(), std::back_inserter(commands));
+    return commands;
+}
+
+cli::CommandLine program_line(const std::vector<Command>& commands) {
+    cli::CommandLine root;
+    root.name = "grapevine";
+    root.summary = "a self-organizing peer-to-peer mesh on iroh's wire";
+    root.closing = kClosing;
+    root.sections = help_sections();
+    root.version = cli::version_text();
+    for (const Command& command : commands) {
+        const std::size_t space = command.name.find(' ');
+        if (space == std::string::npos) {
+            root.commands.push_back(line_of(command, command.name));
+        } else {
+            cli::CommandLine& noun = noun_in(root, command.name.substr(0, space));
+            noun.commands.push_back(line_of(command, command.name.substr(space + 1)));
+        }
+    }
+    return root;
+}
+
+int print(std::string_view text) {
+    return cli::write_all(STDOUT_FILENO, text) ? 0 : cli::exit_code(cli::Exit::failed);
+}
+
+namespace {
+
+// The first word that is no option: "up", or the noun of "chaos run".
+std::string first_word(const std::vector<std::string>& words) {
+    const auto found = std::ranges::find_if(words, [](const std::string& word) { return !word.starts_with('-'); });
+    return found == words.end() ? std::string{} : *found;
+}
+
+// Completion needs the options of all commands, which only grapevine-tools has. Without that program, the scripts
+// offer only the names of its commands.
+bool is_for_tools(const std::vector<Command>& commands, const std::string& word) {
+    return std::ranges::any_of(commands, [&](const Command& command) {
+        if (command.run) return false;
+        if (word == "completion") return find_program(kToolsProgram).has_value();
+        return word == command.name.substr(0, command.name.find(' '));
+    });
+}
+
+// Returns only if it fails. argv[0] stays, so that `ps` shows what the user typed.
+int hand_over(const std::string& name, char** argv) {
+    const auto tools = find_program(kToolsProgram);
+    if (!tools) return cli::fail_with({tools.error().code, name + ": " + tools.error().message});
+    if (std::error_code ignored; std::filesystem::equivalent(*tools, "/proc/self/exe", ignored))
+        return cli::fail_with({base::ErrorCode::not_found, name + ": " + tools->string() + " is grapevine itself"});
+    ::execv(tools->c_str(), argv);
+    return cli::fail_with(io::system_error(tools->string(), "execute", errno));
+}
+
+int run_words(const std::vector<Command>& commands, std::span<const std::string> words, char** argv) {
+    const auto outcome = cli::parse_words(program_line(commands), words, cli::help_columns());
+    if (!outcome) return cli::fail_with(outcome.error());
+    if (const auto* answer = std::get_if<cli::Answer>(&*outcome)) return print(answer->text);
+    const auto& parsed = std::get<cli::Parsed>(*outcome);
+    const auto chosen = std::ranges::find(commands, parsed.command, &Command::name);
+    return chosen->run ? chosen->run(parsed) : hand_over(chosen->name, argv);
+}
+
+}  // namespace
+
+int run_program(const std::vector<Command>& commands, int argc, char** argv) {
+    const std::vector<std::string> words = without_help_word({argv + std::min(argc, 1), argv + argc});
+    if (const std::string word = first_word(words); is_for_tools(commands, word)) return hand_over(word, argv);
+    cli::hide_tokens(argc, argv);
+    io::occupy_standard_streams();
+    if (const auto enough = io::ensure_descriptors(); !enough) return cli::fail_with(enough.error());
+    std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
+    return cli::closing_code(run_words(commands, words, argv));
+}
+
+}  // namespace grapevine::apps

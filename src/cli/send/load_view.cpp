@@ -1,0 +1,137 @@
+#include "cli/send/load_view.hpp"
+
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/numbers.hpp"
+#include "cli/shared/query.hpp"
+#include "host/control/json.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using boost::json::object;
+
+std::string share_text(std::uint64_t part, std::uint64_t all) {
+    return all == 0 ? "-" : short_number(100.0 * static_cast<double>(part) / static_cast<double>(all)) + " %";
+}
+
+}  // namespace
+
+LoadView read_load(const object& line) {
+    LoadView out;
+    out.elapsed_ms = number_in(line, "elapsed_ms");
+    out.due = number_in(line, "due");
+    out.submitted = number_in(line, "submitted");
+    out.unanswered = number_in(line, "unanswered");
+    out.acknowledged_per_s = real_in(line, "acknowledged_per_s");
+    if (const object* ended = object_in(line, "ended")) {
+        out.acknowledged = number_in(*ended, "acknowledged");
+        for (const auto& entry : *ended)
+            out.ended += number_in(*ended, entry.key());
+    }
+    if (const object* latency = object_in(line, "latency_us")) {
+        out.p50_us = real_in(*latency, "p50");
+        out.p90_us = real_in(*latency, "p90");
+        out.p99_us = real_in(*latency, "p99");
+        out.p999_us = real_in(*latency, "p999");
+        out.max_us = real_in(*latency, "max");
+    }
+    if (const object* latency = object_in(line, "whole_latency_us")) {
+        out.whole_p50_us = real_in(*latency, "p50");
+        out.whole_p99_us = real_in(*latency, "p99");
+    }
+    return out;
+}
+
+std::string load_progress(const object& line) {
+    const LoadView view = read_load(line);
+    return duration_text(view.elapsed_ms) + "  " + short_number(view.acknowledged_per_s) + "/s  p50 " +
+           milliseconds_text(view.p50_us) + "  p99 " + milliseconds_text(view.p99_us) + "  " +
+           std::to_string(view.acknowledged) + " acknowledged  " + std::to_string(view.unanswered) + " under way";
+}
+
+std::vector<std::string> load_lines(const Terminal& terminal, const object& answer) {
+    const LoadView view = read_load(answer);
+    std::vector<std::string> out{std::to_string(view.submitted) + " submitted in " + duration_text(view.elapsed_ms) +
+                                     ", " + short_number(view.acknowledged_per_s) + " acknowledged a second",
+                                 "latency  p50 " + milliseconds_text(view.p50_us) + "  p90 " +
+                                     milliseconds_text(view.p90_us) + "  p99 " + milliseconds_text(view.p99_us) +
+                                     "  p99.9 " + milliseconds_text(view.p999_us) + "  max " +
+                                     milliseconds_text(view.max_us)};
+    std::vector<std::vector<Cell>> rows;
+    if (const object* ended = object_in(answer, "ended")) {
+        for (const auto& entry : *ended) {
+            const std::string name(entry.key());
+            const std::uint64_t count = number_in(*ended, name);
+            if (count > 0) {
+                const Tint tint = name == "acknowledged" ? Tint::good : Tint::warn;
+                rows.push_back({{name, tint}, {std::to_string(count)}, {share_text(count, view.submitted)}});
+            }
+        }
+    }
+    const std::uint64_t lost = number_in(answer, "lost");
+    rows.push_back({{"lost", lost == 0 ? Tint::plain : Tint::bad}, {std::to_string(lost)}, {"-"}});
+    if (view.due > view.submitted)
+        rows.push_back({{"never submitted", Tint::bad}, {std::to_string(view.due - view.submitted)}, {"-"}});
+    for (std::string& line :
+         table_lines(terminal, {{"OUTCOME"}, {"MESSAGES", Align::right}, {"SHARE", Align::right}}, std::move(rows))) {
+        out.push_back(std::move(line));
+    }
+    return out;
+}
+
+LoadFollower::LoadFollower(io::Runtime& runtime, std::filesystem::path data_dir, std::string request)
+    : runtime_(runtime), data_dir_(std::move(data_dir)), request_(std::move(request)) {
+    open();
+}
+
+LoadFollower::~LoadFollower() {
+    close();
+    if (retry_) runtime_.cancel(*retry_);
+}
+
+void LoadFollower::close() {
+    if (watch_) runtime_.unwatch(*std::exchange(watch_, std::nullopt));
+    client_.reset();
+}
+
+void LoadFollower::open() {
+    auto client = io::ControlClient::connect(data_dir_, kDeadline);
+    if (!client) return retry(client.error().message);
+    if (const auto sent = client->send(request_, kDeadline); !sent) return retry(sent.error().message);
+    client_.emplace(std::move(*client));
+    const auto watch = runtime_.watch(client_->fd(), [this] { on_readable(); });
+    if (!watch) return retry(watch.error().message);
+    watch_ = *watch;
+    view_ = {};
+    trouble_.clear();
+}
+
+void LoadFollower::retry(const std::string& why) {
+    close();
+    trouble_ = why;
+    retry_ = runtime_.at(runtime_.now() + kRetry, base::Duration::zero(), [this] {
+        retry_.reset();
+        open();
+    });
+}
+
+void LoadFollower::on_readable() {
+    for (;;) {
+        const auto line = client_->try_line();
+        if (!line) return retry(line.error().message);
+        if (!*line || !take(**line)) return;
+    }
+}
+
+bool LoadFollower::take(const std::string& line) {
+    const auto object = io::parse_json_object("node", line);
+    if (object && object->contains("event")) {
+        view_ = read_load(*object);
+        return true;
+    }
+    const auto reply = read_reply(line);
+    retry(reply ? "the node ended the load" : reply.error().message);
+    return false;
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,77 @@
+#pragma once
+
+// Reads and prints a node's reports about a load that it generates (`produce` in docs/control-socket.md).
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/time.hpp"
+#include "cli/shared/terminal.hpp"
+#include "host/control/control.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::apps {
+
+struct LoadView {
+    std::uint64_t elapsed_ms = 0;
+    std::uint64_t due = 0, submitted = 0, unanswered = 0, acknowledged = 0;
+    double acknowledged_per_s = 0;
+    // Of the line's own time.
+    std::uint64_t ended = 0;  // In whatever way.
+    double p50_us = 0, p90_us = 0, p99_us = 0, p999_us = 0, max_us = 0;
+    double whole_p50_us = 0, whole_p99_us = 0;  // Since the start; progress lines only.
+
+    [[nodiscard]] std::uint64_t failed() const { return ended - acknowledged; }
+    [[nodiscard]] std::uint64_t lost() const { return submitted - ended - unanswered; }
+};
+
+// Of a progress line or the answer; what is absent is 0.
+LoadView read_load(const boost::json::object& line);
+
+// "12 s  10000/s  p50 0.21 ms  p99 1.4 ms  120000 acknowledged  14 under way"
+std::string load_progress(const boost::json::object& line);
+// The answer as a table: totals, latency, and each outcome that occurred.
+std::vector<std::string> load_lines(const Terminal& terminal, const boost::json::object& answer);
+
+// A load without end in a running node, followed through its control socket. The node ends it when this object closes
+// the socket. A socket that fails is opened again after kRetry, and the load begins anew.
+class LoadFollower {
+public:
+    static constexpr base::Duration kRetry = std::chrono::seconds(1);
+    static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
+
+    // `request` is a `produce` of docs/control-socket.md.
+    LoadFollower(io::Runtime& runtime, std::filesystem::path data_dir, std::string request);
+    ~LoadFollower();
+    LoadFollower(const LoadFollower&) = delete;
+    LoadFollower& operator=(const LoadFollower&) = delete;
+
+    // As of the newest line; of a load that has just begun anew, nothing.
+    [[nodiscard]] const LoadView& view() const { return view_; }
+    // Why it does not run; empty while it does.
+    [[nodiscard]] const std::string& trouble() const { return trouble_; }
+
+private:
+    void open();
+    void close();
+    void retry(const std::string& why);
+    void on_readable();
+    // False when the load is over.
+    bool take(const std::string& line);
+
+    io::Runtime& runtime_;
+    std::filesystem::path data_dir_;
+    std::string request_;
+    std::optional<io::ControlClient> client_;
+    std::optional<io::WatchId> watch_;
+    std::optional<io::TaskId> retry_;
+    LoadView view_;
+    std::string trouble_;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,20 @@
+#pragma once
+
+// Formats a node's health for people (`health` in docs/control-socket.md). All commands use this text.
+
+#include <string>
+
+#include <boost/json/object.hpp>
+
+#include "cli/shared/terminal.hpp"
+
+namespace grapevine::apps {
+
+// "healthy, 5 neighbours". Where nothing is said of the health, as by an older node, it is "unknown".
+std::string health_text(const Terminal& terminal, const boost::json::object& health);
+// One indented line an issue, each with its newline. Empty: there is none.
+std::string issue_lines(const Terminal& terminal, const boost::json::object& health);
+// The same for whoever was asked for a directory (fabric_view.hpp), below the name of each where they were several.
+std::string issues_of_asked(const Terminal& terminal, const boost::json::object& directory);
+
+}  // namespace grapevine::apps

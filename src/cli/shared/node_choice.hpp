@@ -1,0 +1,41 @@
+#pragma once
+
+// Chooses the local node that a command asks.
+//
+// Rules
+//  1. A selector matches a node by its name, id, data directory, mesh ("mesh1"), or mesh and type ("mesh1.broker").
+//     Without a selector all nodes match, but consoles only if no other node runs.
+//  2. If several match, a command about one node (`status`) asks the user to choose. A command that any node can
+//     perform (`ping`, `send`) takes the first by name that is in the target's mesh and is not the target. The other
+//     matches are fallbacks if that one is unhealthy (query.hpp).
+//  3. An error says what to type, and lists the running nodes.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "host/control/node_registry.hpp"
+
+namespace grapevine::apps {
+
+struct NodeSelector {
+    enum class Of : std::uint8_t { one_node, any_node };
+
+    std::string command;  // For the examples in errors: "status". Empty: they show `flag` alone.
+    std::string node;     // What `flag` says, or nothing.
+    Of of = Of::one_node;
+    std::string about{};  // Of any_node: the name that the command is about, or nothing for the whole mesh.
+    std::string flag = "--node";
+};
+
+// All nodes that match, in their order. Errors: not_found.
+base::Result<std::vector<io::NodeRecord>> nodes_named(std::vector<io::NodeRecord> running, const std::string& name);
+
+// The first match, and the other nodes that match equally well. Errors: not_found; invalid when several fit.
+base::Result<std::vector<io::NodeRecord>> choose_nodes(std::vector<io::NodeRecord> running,
+                                                       const NodeSelector& selector);
+// The first of them.
+base::Result<io::NodeRecord> choose_node(std::vector<io::NodeRecord> running, const NodeSelector& selector);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,330 @@
+#include "cli/shared/query.hpp"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <ctime>
+#include <fstream>
+
+#include <boost/json.hpp>
+
+#include "api/cpp/node_main_settings.hpp"
+#include "base/durations.hpp"
+#include "base/encoding.hpp"
+#include "cli/command.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/node_choice.hpp"
+#include "cli/shared/terminal.hpp"
+#include "cli/toolkit/version.hpp"
+#include "host/control/control_request.hpp"
+#include "host/control/json.hpp"
+#include "host/control/supervisor_registry.hpp"
+#include "host/files/data_dir.hpp"
+#include "kernel/wire/names.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+// Of several nodes that would do, one that does not answer for so long is passed over; after so many, the first is
+// asked.
+constexpr base::Duration kStandInAfter = std::chrono::milliseconds(500);
+constexpr std::size_t kStandInsMax = 4;
+
+base::ErrorCode code_named(std::string_view text) {
+    using base::ErrorCode;
+    for (const ErrorCode code :
+         {ErrorCode::invalid, ErrorCode::not_found, ErrorCode::exhausted, ErrorCode::busy, ErrorCode::denied})
+        if (io::name(code) == text) return code;
+    return ErrorCode::failed;
+}
+
+// Whether it can do something for others: it answers, and is not critically ill.
+bool is_fit(io::ControlClient& client, base::Duration patience) {
+    const auto line = client.ask(R"({"op":"health"})", patience);
+    const auto answer = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
+    return line && answer && text_in(*answer, "state") != "critical";
+}
+
+// The first that is fit; else the first, which says itself what is wrong.
+base::Result<Respondent> connect_fit(const std::vector<io::NodeRecord>& nodes, base::Duration timeout) {
+    const base::Duration patience = std::min(kStandInAfter, timeout / 8);  // For all of them half of the time.
+    for (std::size_t i = 0; i < std::min(nodes.size(), kStandInsMax) && nodes.size() > 1; ++i) {
+        auto client = io::ControlClient::connect(nodes[i].data_dir, patience);
+        if (client && is_fit(*client, patience)) return Respondent{std::move(*client), timeout, nodes[i].name};
+    }
+    auto first = connect_to(nodes.front().data_dir, timeout);
+    if (first) first->name = nodes.front().name;
+    return first;
+}
+
+base::Status check_choice(const cli::Parsed& parsed) {
+    if (parsed.has("--node") && parsed.has("--data-dir")) return base::invalid("--node, --data-dir: one of them");
+    return {};
+}
+
+base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSelector& selector) {
+    const auto timeout = query_timeout(parsed);
+    if (!timeout) return tl::unexpected(timeout.error());
+    if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
+    if (parsed.has("--data-dir")) return connect_to(parsed.text("--data-dir"), *timeout);
+    auto running = running_nodes();
+    const auto chosen = running ? choose_nodes(std::move(*running), selector) : running;
+    if (!chosen) return tl::unexpected(chosen.error());
+    return connect_fit(*chosen, *timeout);
+}
+
+constexpr const char* kSupervisorTimeout = "40s";  // Longer than the supervisor's own deadline.
+
+bool is_up_in_process(const io::NodeRecord& node) {
+    std::ifstream words("/proc/" + std::to_string(node.pid) + "/cmdline");
+    for (std::string word; std::getline(words, word, '\0');)
+        if (word.starts_with("--in-process")) return true;
+    return false;
+}
+
+base::Result<std::string> run_dir_of(const cli::Parsed& parsed) {
+    if (parsed.has("--up")) return parsed.text("--up");
+    auto found = io::only_supervisor();
+    if (!found) return tl::unexpected(found.error());
+    return std::move(found->run_dir);
+}
+
+}  // namespace
+
+base::Result<std::vector<io::NodeRecord>> running_nodes() {
+    const auto dir = io::registry_dir();
+    if (!dir) return tl::unexpected(dir.error());
+    std::vector<io::NodeRecord> running = io::NodeRegistry(*dir).list();
+    // The node of `init` or `join` may run as a service, which has another user's registry.
+    const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
+    const auto text = io::read_file("state file", home / "node.json", io::kRecordBytesMax, io::Privacy::anyone);
+    const auto own = text && !home.empty() ? io::decode_record<io::NodeRecord>(*text) : base::invalid("");
+    if (own && io::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &io::NodeRecord::id) == 0)
+        running.push_back(*own);
+    return running;
+}
+
+base::Result<io::NodeRecord> running_node(const NodeSelector& selector) {
+    auto running = running_nodes();
+    return running ? choose_node(std::move(*running), selector)
+                   : base::Result<io::NodeRecord>(tl::unexpected(running.error()));
+}
+
+base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout, io::ControlPeer peer) {
+    auto client = io::ControlClient::connect_patiently(data_dir, timeout, peer);
+    return client ? base::Result<Respondent>(Respondent{std::move(*client), timeout}) : tl::unexpected(client.error());
+}
+
+base::Error error_in(const boost::json::object& answer, std::string_view who) {
+    const boost::json::object* error = object_in(answer, "error");
+    if (error == nullptr) return {base::ErrorCode::failed, std::string(who) + ": refused without a reason"};
+    return {code_named(text_in(*error, "code")), io::string_member(*error, "message").value_or("refused")};
+}
+
+bool is_ok(const boost::json::object& answer) {
+    return flag_in(answer, "ok");
+}
+
+std::vector<cli::Flag> query_flags() {
+    return {{"--data-dir", cli::Arity::one, "DIR", "ask the node that runs in this data directory"},
+            {"--node", cli::Arity::one, "NAME", "ask this running node: a name, an id, MESH or MESH.TYPE"},
+            {"--timeout", cli::Arity::one, "TIME", "give up after this long, as in 5s", "10s"}};
+}
+
+base::Result<base::Duration> query_timeout(const cli::Parsed& parsed, std::string_view fallback, base::Duration most) {
+    return base::parse_duration("--timeout", parsed.text("--timeout", fallback), {std::chrono::milliseconds(1), most});
+}
+
+base::Result<Respondent> connect_node(const cli::Parsed& parsed) {
+    return connect_chosen(parsed, {parsed.command, parsed.text("--node")});
+}
+
+base::Result<Respondent> connect_subject(const cli::Parsed& parsed) {
+    if (parsed.positionals.empty()) return connect_node(parsed);
+    if (parsed.has("--node") || parsed.has("--data-dir")) return base::invalid("NODE, --node, --data-dir: one of them");
+    return connect_chosen(parsed, {parsed.command, parsed.positionals.front()});
+}
+
+base::Result<Respondent> connect_any(const cli::Parsed& parsed) {
+    return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node});
+}
+
+base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed) {
+    return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node, "*"});
+}
+
+base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target) {
+    const std::string& name = parsed.positionals.front();
+    const std::string about(wire::split_service(name).node);
+    if (const auto named = check_target(name, target); !named) return tl::unexpected(named.error());
+    return connect_chosen(parsed, {parsed.command, parsed.text("--node"), NodeSelector::Of::any_node, about});
+}
+
+base::Status check_target(std::string_view name, Target target) {
+    if (target == Target::nodes) name = wire::split_service(name).node;
+    const auto parts = wire::split_name(name);
+    const bool is_node = base::EndpointId::parse(name) || (parts && !parts->digits.empty());
+    const bool is_word =
+        !name.empty() && std::all_of(name.begin(), name.end(), [](char c) { return c > ' ' && c < '\x7f'; });
+    if (is_node || (target != Target::node && parts) || (target == Target::any && is_word)) return {};
+    const std::string subject = "NAME: '" + base::printable(name) + "' ";
+    if (parts) {
+        return base::invalid(subject + "may be several nodes; wanted is the whole name of one, as in " +
+                             std::string(name) + ".239dc9, or its id");
+    }
+    return base::invalid(subject + "is no name; names are as mesh1.broker.239dc9" +
+                         (target == Target::node ? "" : " or mesh1.broker") + ", or an id");
+}
+
+base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {
+    if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
+    if (parsed.has("--data-dir")) {
+        io::NodeRecord node;
+        node.name = node.data_dir = parsed.text("--data-dir");
+        if (!io::data_dir_holder(node.data_dir)) {
+            return base::fail(base::ErrorCode::not_found,
+                              "data directory '" + base::printable(node.data_dir) + "': no node runs there");
+        }
+        return std::vector{std::move(node)};
+    }
+    auto running = running_nodes();
+    return running ? nodes_named(std::move(*running), parsed.text("--node")) : running;
+}
+
+std::vector<cli::Flag> supervisor_flags() {
+    return {{"--up", cli::Arity::one, "DIR",
+             "ask the `grapevine up` that has its data in this directory (default: the only one)"},
+            {"--timeout", cli::Arity::one, "TIME", "give up after this long, as in 5s", kSupervisorTimeout}};
+}
+
+base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed) {
+    const auto timeout = query_timeout(parsed, kSupervisorTimeout);
+    if (!timeout) return tl::unexpected(timeout.error());
+    const auto run_dir = run_dir_of(parsed);
+    if (!run_dir) return tl::unexpected(run_dir.error());
+    return connect_to(*run_dir, *timeout, io::ControlPeer::supervisor);
+}
+
+base::Error explain_unsupervised(const base::Error& error, const std::string& name) {
+    const bool may_be = error.code == base::ErrorCode::not_found;
+    const auto node = may_be ? running_node({{}, name}) : base::Result<io::NodeRecord>(tl::unexpected(error));
+    if (name.empty() || !node) return error;
+    if (is_up_in_process(*node))
+        return {base::ErrorCode::not_found,
+                node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
+    if (const auto supervisors = io::SupervisorRegistry::open()) {
+        for (const io::SupervisorRecord& supervisor : supervisors->list()) {
+            if (!node->data_dir.starts_with(supervisor.run_dir + "/")) continue;
+            return {base::ErrorCode::not_found, node->name + ": runs under another `grapevine up`: ask that one, by " +
+                                                    "--up " + supervisor.run_dir};
+        }
+    }
+    return {base::ErrorCode::not_found, node->name + ": runs without a supervisor, as process " +
+                                            std::to_string(node->pid) +
+                                            ": its log is its stderr, and SIGTERM has it leave"};
+}
+
+base::Error refused_by(const boost::json::object& status, base::Error error) {
+    const std::string own = cli::version_number();
+    const std::string version = text_in(status, "version");
+    const auto begin = error.message.find('\'');
+    const auto end = error.message.find('\'', begin + 1);
+    if (version == own || end == std::string::npos) return error;
+    return {base::ErrorCode::failed, io::string_member(status, "name").value_or("the node") + " runs grapevine " +
+                                         version + ", which does not know " +
+                                         error.message.substr(begin, end + 1 - begin) + "; this command is of " + own};
+}
+
+base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout) {
+    if (!error.message.starts_with("request: unknown ")) return error;
+    const auto line = client.ask(R"({"op":"status"})", timeout);
+    const auto status = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
+    return status && is_ok(*status) ? refused_by(*status, std::move(error)) : error;
+}
+
+base::Result<Reply> read_reply(const base::Result<std::string>& line) {
+    if (!line) return tl::unexpected(line.error());
+    auto value = io::parse_json_object("node", *line);
+    if (!value) return tl::unexpected(value.error());
+    return is_ok(*value) ? base::Result<Reply>(Reply{*line, std::move(*value)}) : tl::unexpected(error_in(*value));
+}
+
+base::Result<Reply> Respondent::ask(std::string_view request) {
+    auto reply = read_reply(socket.ask(request, timeout));
+    return reply ? std::move(reply) : tl::unexpected(refused_by(socket, reply.error(), timeout));
+}
+
+base::Result<Reply> ask(base::Result<Respondent> respondent, std::string_view request) {
+    return respondent ? respondent->ask(request) : tl::unexpected(respondent.error());
+}
+
+int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
+               const std::function<std::string(const boost::json::object&)>& text) {
+    if (!reply) return fail_query(reply.error());
+    return print(parsed.has("--json") ? reply->line + "\n" : text(reply->value));
+}
+
+int show_replies(const cli::Parsed& parsed, base::Duration every, const std::function<base::Result<Reply>()>& ask,
+                 const std::function<std::vector<std::string>(const boost::json::object&)>& lines) {
+    const bool watch = parsed.has("--watch");
+    const bool drawn = watch && !parsed.has("--json") && inspect_terminal(STDOUT_FILENO).live;
+    const timespec pause{every / std::chrono::seconds(1), 0};
+    sigset_t ends;
+    ::sigemptyset(&ends);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP})
+        ::sigaddset(&ends, signal);
+    Screen screen(STDOUT_FILENO);
+    do {
+        const auto reply = ask();
+        if (!reply) return fail_query(reply.error());
+        if (watch) ::sigprocmask(SIG_BLOCK, &ends, nullptr);  // The screen's cursor must come back, however this ends.
+        if (drawn)
+            screen.draw(lines(reply->value));
+        else if (const int shown =
+                     show_reply(parsed, reply, [&](const auto& value) { return lines_text(lines(value)); });
+                 shown != 0)
+            return shown;
+    } while (watch && ::sigtimedwait(&ends, nullptr, &pause) < 0);
+    return 0;
+}
+
+base::Result<std::string> read_stdin(std::size_t bytes_max) {
+    std::string text;
+    std::string chunk(65536, '\0');
+    while (text.size() <= bytes_max) {
+        const ssize_t got = ::read(STDIN_FILENO, chunk.data(), chunk.size());
+        if (got < 0) return base::fail("stdin: cannot be read");
+        if (got == 0) return text;
+        text.append(chunk.data(), static_cast<std::size_t>(got));
+    }
+    return text;
+}
+
+base::Result<std::string> payload_at(const cli::Parsed& parsed, std::size_t position, std::string_view what) {
+    const std::string given = parsed.positionals.size() > position ? parsed.positionals[position] : std::string("-");
+    auto text = given == "-" ? read_stdin(kPayloadMax) : base::Result<std::string>(given);
+    if (text && text->size() > kPayloadMax) {
+        return base::invalid(std::string(what) + ": more than the " + std::to_string(kPayloadMax) +
+                             " bytes that a request on the control socket holds");
+    }
+    return text;
+}
+
+int complain_of_ending(std::span<const Ending> table, const std::string& ending, const std::string& more,
+                       const std::string& about, const std::string& asked) {
+    const auto known = std::find_if(table.begin(), table.end(), [&](const Ending& one) { return one.name == ending; });
+    const std::string words =
+        known != table.end() ? std::string(known->words) : "ended with '" + base::printable(ending) + "'";
+    const bool is_unknown = known != table.end() && known->exit == cli::Exit::not_found && !asked.empty();
+    cli::complain("'" + base::printable(about) + "': " + words + more + (is_unknown ? ", says " + asked : ""));
+    return cli::exit_code(known != table.end() ? known->exit : cli::Exit::failed);
+}
+
+int fail_query(const base::Error& error) {
+    const int code = cli::fail_with(error);
+    return error.code == base::ErrorCode::busy ? cli::exit_code(cli::Exit::timed_out) : code;
+}
+
+}  // namespace grapevine::apps

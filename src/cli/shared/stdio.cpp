@@ -1,0 +1,103 @@
+#include "cli/shared/stdio.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+
+#include "base/encoding.hpp"
+#include "cli/toolkit/text.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+constexpr std::size_t kRemarkMax = 400;  // Characters, as of a complaint.
+
+}  // namespace
+
+void remark(std::string_view message) {
+    io::LineWriter writer(STDERR_FILENO);
+    static_cast<void>(writer.write("grapevine: " + base::printable(message, kRemarkMax) + "\n"));
+}
+
+Input::Input(io::Runtime& runtime, int fd, std::function<void(std::string_view)> data)
+    : runtime_(runtime),
+      own_(io::open_again(fd, O_RDONLY)),
+      fd_(own_.valid() ? own_.get() : fd),
+      flags_(::fcntl(fd_, F_GETFL)),
+      data_(std::move(data)) {
+    if (const auto watch = runtime_.watch(fd_, [this] { on_readable(); }))
+        watch_ = *watch;
+    else
+        runtime_.post([this] { end(); });  // A closed descriptor is an input without content.
+}
+
+Input::~Input() {
+    if (watch_) runtime_.unwatch(*watch_);
+    if (flags_ >= 0) ::fcntl(fd_, F_SETFL, flags_);
+}
+
+void Input::pause() {
+    paused_ = true;
+    if (watch_) runtime_.pause_reading(*watch_);
+}
+
+void Input::resume() {
+    paused_ = false;
+    if (watch_) runtime_.resume_reading(*watch_);
+}
+
+void Input::on_readable() {
+    if (paused_ || ended_) return;
+    std::array<char, kReadMax> chunk;
+    const ssize_t size = ::read(fd_, chunk.data(), chunk.size());
+    if (size > 0)
+        data_(std::string_view(chunk.data(), static_cast<std::size_t>(size)));
+    else if (size == 0 || (errno != EAGAIN && errno != EINTR))
+        end();
+}
+
+void Input::end() {
+    if (std::exchange(ended_, true)) return;
+    if (watch_) {
+        runtime_.unwatch(*watch_);
+        watch_.reset();
+    }
+    data_({});
+}
+
+Output::~Output() {
+    if (broken()) cli::note_output_error(fd_, error());
+}
+
+void LineSplitter::take(std::string_view part) {
+    skipping_ = skipping_ || partial_.size() + part.size() > line_bytes_max_;
+    if (skipping_)
+        partial_.clear();
+    else
+        partial_.append(part);
+}
+
+void LineSplitter::push(std::string_view data, const std::function<void(std::string_view)>& line,
+                        const std::function<void()>& too_long) {
+    for (std::size_t end = data.find('\n'); end != std::string_view::npos; end = data.find('\n')) {
+        take(data.substr(0, end));
+        data.remove_prefix(end + 1);
+        skipping_ ? too_long() : line(partial_);
+        partial_.clear();
+        skipping_ = false;
+    }
+    take(data);
+}
+
+void LineSplitter::finish(const std::function<void(std::string_view)>& line, const std::function<void()>& too_long) {
+    if (skipping_)
+        too_long();
+    else if (!partial_.empty())
+        line(partial_);
+    partial_.clear();
+    skipping_ = false;
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,81 @@
+#pragma once
+
+// The properties of the terminal, and printing of tables to it.
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/shared/stdio.hpp"
+#include "cli/shared/text.hpp"
+
+namespace grapevine::apps {
+
+struct Terminal {
+    bool live = false;   // A terminal that can move its cursor.
+    bool color = false;  // And no NO_COLOR.
+    bool utf8 = false;   // Live, and its locale has more than ASCII: lines and bars may be drawn.
+    std::size_t columns = 80;
+    std::size_t rows = 24;
+};
+
+// Of a descriptor. TERM=dumb is not live.
+Terminal inspect_terminal(int fd);
+
+enum class Tint : std::uint8_t { plain, dim, bold, good, warn, bad };
+// `text` in a colour, if the terminal has them.
+std::string tinted(const Terminal& terminal, Tint tint, std::string_view text);
+
+// `text` in one of the colours of the palette, which differ from those of good, warn and bad.
+inline constexpr std::size_t kPalette = 5;
+std::string painted(const Terminal& terminal, std::size_t colour, std::string_view text);
+
+struct Cell {
+    std::string text;
+    Tint tint = Tint::plain;
+};
+struct Column {
+    std::string title;
+    Align align = Align::left;
+    std::size_t drop_order = 0;  // Columns with the highest go first when the terminal is too narrow; 0 never goes.
+};
+
+// Columns as wide as their content, two spaces apart.
+std::vector<std::string> table_lines(const Terminal& terminal, std::vector<Column> columns,
+                                     std::vector<std::vector<Cell>> rows);
+// A newline after each, and no spaces before it.
+std::string lines_text(const std::vector<std::string>& lines);
+std::string table_text(const Terminal& terminal, std::vector<Column> columns, std::vector<std::vector<Cell>> rows);
+
+// Redraws lines in place on a live terminal, cut at its width and height, since a line that wraps could not be erased
+// again; prints them plainly on anything else.
+class Screen {
+public:
+    // Waits for the terminal, or for whoever reads: for a program that has nothing else to do.
+    explicit Screen(int fd) : fd_(fd) {}
+    // Never waits: a table that the terminal did not take whole is not followed by another, and lines for good are kept
+    // up to kPendingMax bytes.
+    static constexpr std::size_t kPendingMax = 256 * 1024;
+    Screen(io::Runtime& runtime, int fd) : fd_(fd) { patient_.emplace(runtime, fd); }
+    ~Screen();
+    Screen(const Screen&) = delete;
+    Screen& operator=(const Screen&) = delete;
+
+    // In place of what draw() showed last.
+    void draw(const std::vector<std::string>& lines);
+    // For good, above what is drawn next.
+    void say(const std::string& line);
+
+private:
+    [[nodiscard]] std::string back(const Terminal& terminal);
+    void put(std::string_view text);
+
+    int fd_;
+    std::optional<Output> patient_;
+    std::vector<std::size_t> drawn_;  // The widths of the lines that draw() showed last.
+    bool cursor_hidden_ = false;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,2 @@
+grapevine_layer(toolkit DEPENDS base EXTERNAL cli11 json toml)
+grapevine_stamp_version(grapevine_toolkit)

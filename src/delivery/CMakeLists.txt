@@ -1,1 +1,0 @@
-grapevine_layer(delivery DEPENDS base wire telemetry)

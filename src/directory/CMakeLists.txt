@@ -1,1 +1,0 @@
-grapevine_layer(directory DEPENDS base wire telemetry)

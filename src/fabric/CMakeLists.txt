@@ -1,1 +1,0 @@
-grapevine_layer(fabric DEPENDS base wire telemetry)

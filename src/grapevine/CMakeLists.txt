@@ -1,7 +1,0 @@
-grapevine_layer(grapevine DEPENDS io cli EXTERNAL json)
-
-# Only the classes of the public headers, which this folder implements, are visible in the shared library.
-get_target_property(kind grapevine_grapevine TYPE)
-if(kind STREQUAL "STATIC_LIBRARY")
-    set_target_properties(grapevine_grapevine PROPERTIES CXX_VISIBILITY_PRESET default)
-endif()

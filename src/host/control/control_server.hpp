@@ -1,0 +1,159 @@
+#pragma once
+
+// The server of a control socket. It passes lines between local clients and a handler, which interprets them: a
+// ControlHandler for a node, or any other LineHandler.
+//
+//  1. Only processes of the server's own user or root are served (SO_PEERCRED).
+//  2. It serves at most kClientsMax clients; further ones get an error. At most kLongMax of them may watch or wait, so
+//     that a short request always finds a slot.
+//  3. A malformed line is answered with an error. A client is closed if a line, or all its waiting requests, exceed
+//     kControlLineMax.
+//  4. The next request is read only when the client has taken the last answer, so a client that does not read costs
+//     nothing.
+//  5. A client that neither sends nor reads for kIdle is closed. A watcher need only read. The same holds for a client
+//     with a *lease*: something that the handler does for as long as the client is connected.
+//  6. A watcher whose backlog exceeds kWatchBacklogMax is closed and counted. The server never waits for it.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "host/control/control.hpp"
+#include "host/control/control_request.hpp"
+#include "host/control/control_socket.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::io {
+
+struct ClientId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const ClientId&, const ClientId&) = default;
+};
+
+class LineHandler {
+public:
+    virtual ~LineHandler() = default;
+    // A request, without its newline. Answers now or later by ControlServer::answer(), exactly once; an error is
+    // answered by the server.
+    virtual base::Status on_line(ClientId client, std::string_view line) = 0;
+    // A client that waits for an answer, holds a lease or has a feed of its own is gone. Not called any more once the
+    // server ends.
+    virtual void on_gone(ClientId) {}
+    // Whether the request waits for more than this process.
+    [[nodiscard]] virtual bool may_take_long(std::string_view) const { return false; }
+};
+
+// Of a node's requests (control_request.hpp).
+class ControlHandler : public LineHandler {
+public:
+    base::Status on_line(ClientId client, std::string_view line) final;
+    [[nodiscard]] bool may_take_long(std::string_view line) const final;
+    // Answers as on_line() does.
+    virtual void on_request(ClientId client, const ControlRequest& request) = 0;
+};
+
+// What a watcher gets: every published line, or lines of its own (tell()).
+enum class Feed : std::uint8_t { published, own };
+
+struct ControlCounters {
+    std::uint64_t accepted = 0, requests = 0, refused_requests = 0;
+    std::uint64_t refused_full = 0, refused_user = 0;
+    std::uint64_t dropped_overlong = 0, dropped_idle = 0, dropped_slow = 0;
+};
+
+class ControlServer {
+public:
+    static constexpr std::size_t kClientsMax = 320;
+    static constexpr std::size_t kLongMax = 256;
+    static constexpr std::size_t kWatchBacklogMax = 256U * 1024U;
+    static constexpr base::Duration kIdle = base::Duration(std::chrono::seconds(30));
+
+    // Errors name the socket. All references outlive the server. `idle` is kIdle but for tests.
+    static base::Result<std::unique_ptr<ControlServer>> listen(Runtime& runtime, const std::filesystem::path& data_dir,
+                                                               LineHandler& handler, telemetry::Ledger& ledger,
+                                                               base::Duration idle = kIdle,
+                                                               ControlPeer peer = ControlPeer::node);
+    ~ControlServer();
+    ControlServer(const ControlServer&) = delete;
+    ControlServer& operator=(const ControlServer&) = delete;
+
+    // Listens again if the socket's file was removed or replaced. The caller still holds the directory's lock. Clients
+    // stay connected.
+    base::Status stay_reachable();
+
+    // One line without its newline. An answer above kControlAnswerMax becomes an error. A client that is gone: nothing.
+    void answer(ClientId client, std::string_view line);
+    // In place of an answer, while the request is served: its socket is the caller's from now on.
+    Fd detach(ClientId client);
+    // A line ahead of the answer; left out where the client has not read the ones before (kWatchBacklogMax).
+    void say(ClientId client, std::string_view line);
+    // The client holds a lease from now on, or does not any more. Before the answer to what asked for it.
+    void begin_lease(ClientId client);
+    void end_lease(ClientId client);
+    // The first answer goes to the client, and then what its feed has.
+    void start_watching(ClientId client, std::string_view line, Feed feed = Feed::published);
+    void publish(std::string_view line);
+    // A line to one watcher, unless it is too far behind.
+    void tell(ClientId client, std::string_view line);
+
+    [[nodiscard]] std::size_t clients() const { return clients_.size(); }
+    [[nodiscard]] std::size_t watchers() const;
+    [[nodiscard]] const ControlCounters& counters() const { return counters_; }
+
+private:
+    struct Client {
+        Fd socket;
+        WatchId watch;
+        std::string in;
+        std::string out;
+        bool asked = false;  // A request waits for its answer.
+        std::optional<Feed> watching;
+        bool leases = false;
+        bool ending = false;   // Closed as soon as `out` is written.
+        bool blocked = false;  // Waits for the socket to become writable.
+        TaskId idle_timer;
+        TaskId resume;
+        telemetry::LedgerEntry ledger_entry;
+    };
+
+    ControlServer(Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle, Fd socket,
+                  std::filesystem::path path, ControlPeer peer);
+    base::Status begin();
+    void on_acceptable();
+    void admit(Fd socket);
+    void on_readable(ClientId id);
+    void take_requests(ClientId id);
+    void serve(ClientId id, std::string_view line);
+    [[nodiscard]] bool has_room_for(std::string_view line) const;
+    void refuse(ClientId id, const base::Error& error);
+    void append(ClientId id, Client& client, std::string_view line);
+    void write(ClientId id);
+    void restart_idle(ClientId id, Client& client);
+    void drop(ClientId id);
+    void forget(ClientId id);
+    Client* find(ClientId id);
+
+    Runtime& runtime_;
+    LineHandler& handler_;
+    telemetry::Ledger& ledger_;
+    base::Duration idle_;
+    Fd socket_;
+    std::filesystem::path path_;
+    SocketFile file_;
+    ControlPeer peer_;
+    WatchId watch_;
+    std::optional<TaskId> retry_;
+    std::uint64_t last_id_ = 0;
+    std::map<ClientId, Client> clients_;
+    ControlCounters counters_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,35 @@
+#pragma once
+
+// Binds and connects the Unix socket in a data directory. A path longer than sun_path is reached through a descriptor
+// of its directory.
+
+#include <filesystem>
+
+#include <sys/types.h>
+
+#include "base/result.hpp"
+#include "host/control/control.hpp"
+#include "platform/files/fd.hpp"
+
+namespace grapevine::io {
+
+// The file's name in the directory.
+std::string_view socket_name(ControlPeer peer);
+
+// Listens on <data_dir>/<socket_name>, mode 0600. The caller holds the directory's lock, so that whatever socket is
+// there belongs to a dead process and is replaced.
+base::Result<Fd> listen_control_socket(const std::filesystem::path& data_dir, int backlog,
+                                       ControlPeer peer = ControlPeer::node);
+
+// Which file is the socket of a name: to tell whether it is still the same. Zeroes if there is none.
+struct SocketFile {
+    dev_t device = 0;
+    ino_t inode = 0;
+    friend bool operator==(const SocketFile&, const SocketFile&) = default;
+};
+SocketFile socket_file(const std::filesystem::path& path);
+
+// Blocking for a moment at most: the kernel queues the connection or refuses. The result is non-blocking.
+base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, ControlPeer peer = ControlPeer::node);
+
+}  // namespace grapevine::io

@@ -1,0 +1,32 @@
+#pragma once
+
+// Encodes a node's health for the control socket (docs/control-socket.md) and for the log.
+
+#include <string>
+
+#include <boost/json/object.hpp>
+
+#include "host/host.hpp"
+#include "platform/log/log.hpp"
+#include "telemetry/health.hpp"
+
+namespace grapevine::io {
+
+// "45 s", "3 min", "5 h".
+std::string lasted_text(base::Duration duration);
+// The severity of the worst issue; without any "healthy". "joining" while the node still looks for its mesh, unless an
+// issue is critical: a warning must not make it seem ready.
+std::string_view health_state(const Host& host);
+// One line: "healthy, 5 neighbours", or what the worst issue says, and how many more there are.
+std::string health_line(const Host& host);
+// {"state","text","issues":[...],"refused","seeds":[...]}
+boost::json::object health_object(const Host& host);
+std::string encode_health(const Host& host);
+// One line for watchers; nothing for reminders.
+std::optional<std::string> encode_health_news(const telemetry::HealthNews& news, base::WallTime now);
+
+// A critical issue is an error, any other a warning; so is its end, so that whoever reads of the one reads of the
+// other.
+void log_health(Log& log, const telemetry::HealthNews& news);
+
+}  // namespace grapevine::io

@@ -1,0 +1,96 @@
+#include "host/control/network_view.hpp"
+
+#include <algorithm>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "host/control/json.hpp"
+#include "host/control/node_views.hpp"
+#include "net/paths/relay_addrs.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+namespace json = boost::json;
+
+json::array texts_of(const std::vector<base::SocketAddr>& addrs) {
+    json::array out;
+    for (const base::SocketAddr& addr : addrs)
+        out.emplace_back(addr.text());
+    return out;
+}
+
+std::string_view name_of(RelayLinkState state) {
+    switch (state) {
+        case RelayLinkState::idle: return "idle";
+        case RelayLinkState::waiting: return "waiting";
+        case RelayLinkState::connecting: return "connecting";
+        case RelayLinkState::connected: return "connected";
+    }
+    return "idle";
+}
+
+json::object relay_object(const RelayRow& row) {
+    json::object out{{"url", row.url.text}, {"state", name_of(row.state)}, {"home", row.home}, {"spare", row.spare}};
+    if (row.latency) out["latency_us"] = json_us(*row.latency);
+    if (!row.error.empty()) out["error"] = row.error;
+    if (!row.proxy.empty()) out["proxy"] = row.proxy;
+    if (!row.certificate.empty()) out["certificate"] = row.certificate;
+    return out;
+}
+
+// NATs are a matter of IPv4, unless the machine has none.
+base::IpFamily family_of(const Host& host) {
+    const auto& addrs = host.addrs();
+    const bool has_v4 = std::any_of(addrs.begin(), addrs.end(),
+                                    [](const base::SocketAddr& addr) { return addr.family == base::IpFamily::v4; });
+    return has_v4 || addrs.empty() ? base::IpFamily::v4 : base::IpFamily::v6;
+}
+
+// The peers of the overlay, by the path that leads there.
+struct Peers {
+    std::size_t ipv4 = 0, ipv6 = 0, relayed = 0;
+};
+
+Peers peers_of(const Host& host) {
+    Peers peers;
+    for (const stack::NeighborRow& row : host.stack().neighbors(host.now()))
+        ++(paths::is_relayed(row.remote)             ? peers.relayed
+           : row.remote.family == base::IpFamily::v4 ? peers.ipv4
+                                                     : peers.ipv6);
+    return peers;
+}
+
+}  // namespace
+
+std::string encode_network(const Host& host) {
+    const paths::ObservedAddresses& observed = host.stack().node().observed();
+    const Peers peers = peers_of(host);
+    json::object answer{{"ok", true}, {"name", host.stack().node().own_name()}};
+    answer["bound"] = texts_of(host.bound());
+    answer["announced"] = array_of(host.stack().node().announced(), text_of);
+    answer["peers"] = {{"ipv4", peers.ipv4}, {"ipv6", peers.ipv6}, {"relayed", peers.relayed}};
+    if (const stack::UdpState udp = host.stack().udp(); udp != stack::UdpState::unknown)
+        answer["udp"] = udp == stack::UdpState::works;
+    json::array seen;
+    for (const auto& observation : observed.all()) {
+        const bool is_relay = observation.by == base::EndpointId{};
+        seen.emplace_back(json::object{{"by", is_relay ? "a relay" : host.stack().node().name_of(observation.by)},
+                                       {"addr", observation.address.text()}});
+    }
+    answer["seen"] = std::move(seen);
+    answer["nat"] = paths::name(observed.mapping(family_of(host)));
+    if (const auto& mapped = host.port_mapped())
+        answer["port_mapping"] = {{"addr", mapped->external.text()}, {"protocol", mapped->protocol}};
+    answer["port_mapping_why_not"] = host.port_mapping_why_not();
+    json::array relays;
+    for (const RelayRow& row : host.relays().rows())
+        relays.emplace_back(relay_object(row));
+    answer["relays"] = std::move(relays);
+    return json::serialize(answer);
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,14 @@
+#pragma once
+
+// Encodes what a node knows about its NAT, relays and addresses as the JSON of docs/control-socket.md.
+
+#include <string>
+
+#include "host/host.hpp"
+
+namespace grapevine::io {
+
+// The answer of `network`.
+std::string encode_network(const Host& host);
+
+}  // namespace grapevine::io

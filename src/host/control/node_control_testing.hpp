@@ -1,0 +1,66 @@
+#pragma once
+
+// A node with its control socket, and a client that asks it.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <gtest/gtest.h>
+
+#include "host/control/control.hpp"
+#include "host/control/json.hpp"
+#include "host/control/node_control.hpp"
+#include "host/telemetry/load_runner_testing.hpp"
+#include "platform/files/temp_dir_testing.hpp"
+#include "platform/loop/runtime_testing.hpp"
+
+namespace grapevine::io {
+
+class ControlledNode : public testing::Test, public HostListener {
+protected:
+    ControlledNode() {
+        HostConfig config;
+        config.stack.mesh.emplace();
+        config.stack.mesh->mesh = "m";
+        config.stack.mesh->type = "t";
+        config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
+        host_ = *Host::start(runtime_, config, base::SecretKey::generate(), *this);
+        NodeRecord record;
+        record.data_dir = temp_.path().string();
+        control_ = *NodeControl::start(*host_, record, loads_, [] {});
+    }
+
+    void on_event(stack::Event& event) override {
+        if (control_) control_->on_event(event);
+    }
+
+    ControlClient client() { return *ControlClient::connect(temp_.path(), std::chrono::seconds(1)); }
+    // Empty if none comes within the time.
+    std::string next_line(ControlClient& client, base::Duration limit = std::chrono::seconds(20)) {
+        base::Result<std::optional<std::string>> line = std::optional<std::string>();
+        EXPECT_TRUE(run_until(
+            runtime_,
+            [&] {
+                line = client.try_line();
+                return !line || line->has_value();
+            },
+            limit));
+        return line && *line ? **line : std::string();
+    }
+    boost::json::object next(ControlClient& client) {
+        return parse_json_object("answer", next_line(client)).value_or(boost::json::object());
+    }
+    boost::json::object ask(ControlClient& client, std::string_view request) {
+        EXPECT_TRUE(client.send(request, std::chrono::seconds(1)));
+        return next(client);
+    }
+
+    TempDir temp_;
+    Runtime runtime_;
+    std::unique_ptr<Host> host_;
+    IdleLoadRunner loads_;
+    std::unique_ptr<NodeControl> control_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,25 @@
+#include "host/control/supervisor_registry.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace grapevine::io {
+
+base::Result<SupervisorRecord> only_supervisor(const base::Result<SupervisorRegistry>& registry) {
+    if (!registry) return tl::unexpected(registry.error());
+    std::vector<SupervisorRecord> records = registry->list();
+    if (records.empty())
+        return base::fail(base::ErrorCode::not_found,
+                          "no `grapevine up` of yours runs on this machine, or only one with --in-process");
+    if (records.size() > 1) {
+        constexpr std::size_t kShown = 4;
+        std::string text;
+        for (std::size_t i = 0; i < std::min(records.size(), kShown); ++i)
+            text += (i == 0 ? "" : ", ") + records[i].run_dir;
+        return base::invalid(std::to_string(records.size()) + " of `grapevine up` run here, say which by --up DIR: " +
+                             text + (records.size() > kShown ? ", ..." : ""));
+    }
+    return std::move(records.front());
+}
+
+}  // namespace grapevine::io

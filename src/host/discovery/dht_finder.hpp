@@ -1,0 +1,68 @@
+#pragma once
+
+// Publishes this node in the BitTorrent DHT, and finds others there by their ids: pkarr packets as signed items
+// (BEP 44), as iroh and pkarr have them. The nodes of the DHT forget an item after about two hours, so it is stored
+// again every kRepublish. The work is done by paths::DhtSearch.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/rng.hpp"
+#include "host/discovery/finder.hpp"
+#include "net/paths/dht.hpp"
+#include "net/wire/addr.hpp"
+#include "platform/net/host_resolver.hpp"
+#include "platform/net/udp_socket.hpp"
+
+namespace grapevine::io {
+
+class DhtFinder final : public Finder {
+public:
+    static constexpr std::size_t kSearchesMax = 4;  // At once. One more is not made; it is asked for again later.
+    static constexpr base::Duration kRepublish = std::chrono::hours(1);
+    static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While nobody keeps the item.
+
+    // `runtime` outlives it. `own` says what to publish.
+    static base::Result<std::unique_ptr<DhtFinder>> open(Runtime& runtime, std::vector<HostPort> bootstrap,
+                                                         const base::SecretKey& key,
+                                                         std::function<wire::EndpointAddr()> own, Found found);
+    ~DhtFinder() override;
+    DhtFinder(const DhtFinder&) = delete;
+    DhtFinder& operator=(const DhtFinder&) = delete;
+
+    void look_up(const base::EndpointId& id) override;
+    void publish(const std::vector<base::SocketAddr>& addrs) override;
+
+private:
+    struct Search {
+        std::unique_ptr<paths::DhtSearch> core;
+        std::unique_ptr<Resolver> resolver;  // Of the first node.
+        std::optional<TaskId> timer;
+        bool is_own = false;  // Stores this node's item.
+    };
+    DhtFinder(Runtime& runtime, std::vector<HostPort> bootstrap, const base::SecretKey& key,
+              std::function<wire::EndpointAddr()> own, Found found);
+    void begin(const base::EndpointId& id, std::optional<wire::PkarrPacket> item);
+    void on_readable();
+    void carry_out(Search& search, const paths::DhtEffects& effects);
+    void arm(Search& search);
+    void put();
+    void put_after(base::Duration delay);
+
+    Runtime& runtime_;
+    std::vector<HostPort> bootstrap_;
+    std::size_t next_bootstrap_ = 0;
+    base::SecretKey key_;
+    std::function<wire::EndpointAddr()> own_;
+    Found found_;
+    base::Rng rng_;
+    std::unique_ptr<UdpSocket> socket_;
+    std::optional<WatchId> watch_;
+    std::vector<Search> searches_;
+    std::optional<TaskId> timer_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,152 @@
+#include "host/discovery/discovery.hpp"
+
+#include <utility>
+
+#include "host/discovery/dns_finder.hpp"
+#include "host/discovery/mdns_finder.hpp"
+#include "kernel/node/node.hpp"
+#include "platform/net/announced_addrs.hpp"
+
+namespace grapevine::io {
+
+Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConfig& config)
+    : host_(host), lookup_(host.stack().id(), paths::AddressLookupConfig{}, mesh_view()) {
+    if (!config.named_seeds.empty()) {
+        named_.emplace(host.runtime(), config.named_seeds, [this](const wire::EndpointAddr& seed) {
+            host_.stack().set_seed(seed, host_.now());
+            host_.touch();
+        });
+    }
+    if (config.mdns == Mdns::on) open_mdns(config.mesh);
+    if (config.dns_origin) finders_.push_back(std::make_unique<DnsFinder>(host.runtime(), *config.dns_origin, found()));
+    if (config.pkarr) {
+        finders_.push_back(std::make_unique<PkarrFinder>(
+            host.runtime(), *config.pkarr, key, [this] { return host_.stack().addr(); }, found()));
+    }
+    if (!config.dht_bootstrap.empty()) open_dht(config.dht_bootstrap, key);
+    if (finders_.empty()) return;
+    interfaces_ = std::make_unique<InterfaceWatch>(host.runtime(), [this] {
+        lookup_.on_new_address();
+        publish();
+    });
+    publish();
+    review_seeds();
+    run();
+}
+
+Discovery::~Discovery() {
+    if (timer_) host_.runtime().cancel(*timer_);
+}
+
+// A node runs without a way of finding that cannot be had.
+template <typename Kind>
+void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
+    if (finder) {
+        finders_.push_back(std::move(*finder));
+    } else {
+        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this node finds nobody by it",
+                                    finder.error().message.c_str());
+    }
+}
+
+void Discovery::open_mdns(const std::string& mesh) {
+    auto finder =
+        MdnsFinder::open(host_.runtime(), host_.stack().id(), node::Node::topic_of_mesh(mesh), mesh_view(), found());
+    take(std::move(finder));
+}
+
+void Discovery::open_dht(const std::vector<HostPort>& bootstrap, const base::SecretKey& key) {
+    take(DhtFinder::open(host_.runtime(), bootstrap, key, [this] { return host_.stack().addr(); }, found()));
+}
+
+Finder::Found Discovery::found() {
+    return [this](const paths::Hint& hint) {
+        lookup_.on_hint(hint, host_.now());
+        arm();
+    };
+}
+
+paths::MeshView Discovery::mesh_view() const {
+    return {[this](const base::EndpointId& id) { return host_.stack().node().is_member(id); },
+            [this] { return host_.stack().node().is_first_member(); }};
+}
+
+// Not what `--advertise` says, which is for others than the neighbours on this network.
+void Discovery::publish() {
+    published_ = announced_addrs(host_.bound(), {}, interface_addrs(), published_);
+    for (const auto& finder : finders_)
+        finder->publish(published_);
+}
+
+void Discovery::on_event(const stack::Event& event) {
+    if (const auto* retry = std::get_if<stack::SeedRetry>(&event); retry != nullptr && named_)
+        named_->resolve(retry->seed);
+    if (finders_.empty()) return;
+    if (std::holds_alternative<stack::MeshNeighborChanged>(event)) {
+        review_connectivity();
+        review_seeds();
+    } else if (std::holds_alternative<stack::SeedRetry>(event)) {
+        review_seeds();
+    }
+}
+
+// A seed is looked for while the node misses it.
+void Discovery::review_seeds() {
+    for (const paths::SeedProgress& seed : host_.stack().node().seeds())
+        if (seed.missed_since)
+            lookup_.want(seed.addr.id, host_.now());
+        else
+            lookup_.unwant(seed.addr.id);
+    arm();
+}
+
+void Discovery::review_connectivity() {
+    const auto connectivity =
+        host_.stack().has_neighbor() ? paths::Connectivity::connected : paths::Connectivity::isolated;
+    if (std::exchange(connectivity_, connectivity) == connectivity) return;
+    lookup_.set_connectivity(connectivity, host_.now());
+    for (const auto& finder : finders_)
+        finder->on_connectivity(connectivity);
+}
+
+void Discovery::carry_out(const paths::LookupEffects& effects) {
+    for (const paths::LookupEffect& effect : effects) {
+        if (const auto* wanted = std::get_if<paths::LookUp>(&effect)) {
+            for (const auto& finder : finders_)
+                finder->look_up(wanted->id);
+        } else if (const auto* found = std::get_if<paths::TryFound>(&effect)) {
+            host_.runtime().log().write(LogLevel::debug, "paths.try", "tries %s, which was found",
+                                        found->peer.id.short_hex().c_str());
+            host_.stack().try_found(found->peer, host_.now());
+            host_.touch();
+        } else {
+            const base::EndpointId& id = std::get<paths::EndAttempt>(effect).id;
+            const bool came = host_.stack().end_attempt(id, host_.now());
+            lookup_.on_attempt_over(id, came ? paths::AddressLookup::Answer::came : paths::AddressLookup::Answer::none,
+                                    host_.now());
+            host_.touch();
+        }
+    }
+}
+
+void Discovery::run() {
+    paths::LookupEffects effects;
+    lookup_.on_deadline(host_.now(), effects);
+    carry_out(effects);
+    arm();
+}
+
+// Events come in turns of the host, in which the stack is not to be called for something new.
+void Discovery::arm() {
+    if (timer_) host_.runtime().cancel(*timer_);
+    timer_.reset();
+    const auto due = lookup_.next_deadline();
+    if (!due) return;
+    const base::Duration distance = std::max(*due - host_.now(), base::Duration(0));
+    timer_ = host_.runtime().at(*due, distance / 8, [this] {
+        timer_.reset();
+        run();
+    });
+}
+
+}  // namespace grapevine::io

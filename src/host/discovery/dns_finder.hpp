@@ -1,0 +1,39 @@
+#pragma once
+
+// Finds endpoints by id in the DNS, in the TXT records at `_iroh.<z-base-32 of the id>.<origin>` that iroh's name
+// servers publish (net/wire/endpoint_txt.hpp).
+
+#include <memory>
+#include <vector>
+
+#include "host/discovery/finder.hpp"
+#include "net/wire/dns.hpp"
+#include "platform/net/host_resolver.hpp"
+
+namespace grapevine::io {
+
+class DnsFinder final : public Finder {
+public:
+    static constexpr std::size_t kLookupsMax = 8;  // At once. One more is not made; it is asked for again later.
+    static constexpr base::Duration kTimeout = std::chrono::seconds(10);
+
+    // `runtime` outlives it.
+    DnsFinder(Runtime& runtime, wire::DnsName origin, Found found, ResolverOptions options = {});
+
+    void look_up(const base::EndpointId& id) override;
+
+private:
+    struct Lookup {
+        std::unique_ptr<Resolver> resolver;
+        base::EndpointId id;
+        bool is_open = false;
+    };
+    void on_answer(Lookup& lookup, const base::Result<base::Bytes>& answer);
+
+    Runtime& runtime_;
+    wire::DnsName origin_;
+    Found found_;
+    std::vector<Lookup> lookups_;
+};
+
+}  // namespace grapevine::io

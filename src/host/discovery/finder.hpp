@@ -1,0 +1,28 @@
+#pragma once
+
+// The interface of a discovery mechanism. docs/finding.md explains how to add one.
+
+#include <functional>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/socket_addr.hpp"
+#include "net/paths/address_lookup.hpp"
+
+namespace grapevine::io {
+
+class Finder {
+public:
+    // Called in a turn of the loop for what was found, whether it was asked for or not.
+    using Found = std::function<void(const paths::Hint&)>;
+
+    virtual ~Finder() = default;
+    // Asks for this node, once. The caller repeats the query at growing intervals while it needs the node.
+    virtual void look_up(const base::EndpointId& id) = 0;
+    // This node can be reached there: at the start, and after each change. Ways that publish nothing ignore it.
+    virtual void publish(const std::vector<base::SocketAddr>& /*addrs*/) {}
+    // Whether this node has neighbours in its mesh; at the start it has none.
+    virtual void on_connectivity(paths::Connectivity /*connectivity*/) {}
+};
+
+}  // namespace grapevine::io

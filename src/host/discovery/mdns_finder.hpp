@@ -1,0 +1,48 @@
+#pragma once
+
+// Finds nodes on the local network, by running paths::Mdns on a multicast socket. An idle node wakes for the queries
+// and answers of others, and for the rare timers of Mdns.
+
+#include <memory>
+#include <optional>
+
+#include "base/ids.hpp"
+#include "base/rng.hpp"
+#include "host/discovery/finder.hpp"
+#include "host/discovery/multicast_socket.hpp"
+#include "net/paths/mdns.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+class MdnsFinder final : public Finder {
+public:
+    // `runtime` outlives it.
+    static base::Result<std::unique_ptr<MdnsFinder>> open(Runtime& runtime, const base::EndpointId& self,
+                                                          const base::TopicId& topic, paths::MeshView mesh,
+                                                          Found found);
+    ~MdnsFinder() override;
+    MdnsFinder(const MdnsFinder&) = delete;
+    MdnsFinder& operator=(const MdnsFinder&) = delete;
+
+    void look_up(const base::EndpointId& id) override;
+    void publish(const std::vector<base::SocketAddr>& addrs) override;
+    void on_connectivity(paths::Connectivity connectivity) override;
+
+    [[nodiscard]] const paths::MdnsCounters& counters() const { return core_.counters(); }
+
+private:
+    MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::TopicId& topic, paths::MeshView mesh,
+               Found found);
+    void carry_out(const paths::MdnsEffects& effects);
+    void arm();
+
+    Runtime& runtime_;
+    Found found_;
+    base::Rng rng_;
+    paths::Mdns core_;
+    std::unique_ptr<MulticastSocket> socket_;
+    std::optional<TaskId> timer_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,52 @@
+#pragma once
+
+// The socket of multicast DNS: group 224.0.0.251, port 5353, on all interfaces of this machine (RFC 6762). Others on
+// this machine may have the same port, such as Avahi and other nodes; each gets every datagram.
+//
+// It is bound to the group's address, so the kernel passes on nothing that was sent to this machine alone: nobody
+// beyond the local network can reach it (RFC 6762, section 11). The loopback interface is used only where there is no
+// other one, for tests on one machine.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+class MulticastSocket {
+public:
+    static constexpr std::size_t kInterfacesMax = 16;  // The kernel allows 20 memberships to a socket.
+    static constexpr std::size_t kReadsMax = 64;       // In one turn; then others get theirs.
+
+    using Sink = std::function<void(base::ByteView, const base::SocketAddr& from)>;
+
+    // `sink` must not destroy the socket.
+    static base::Result<std::unique_ptr<MulticastSocket>> open(Runtime& runtime, Sink sink);
+    ~MulticastSocket();
+    MulticastSocket(const MulticastSocket&) = delete;
+    MulticastSocket& operator=(const MulticastSocket&) = delete;
+
+    // After a change of the machine's interfaces.
+    void join_interfaces();
+    // To the group, on each interface. What cannot be sent is lost, as any datagram may be.
+    void send(base::ByteView message);
+
+private:
+    MulticastSocket(Runtime& runtime, Fd fd, Sink sink);
+    void read();
+
+    Runtime& runtime_;
+    Fd fd_;
+    Sink sink_;
+    std::map<int, std::uint32_t> interfaces_;  // By index: an IPv4 address of each, in network order.
+    WatchId watch_{};
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,53 @@
+#pragma once
+
+// Resolves seeds that are given by host name ("<id>@seed.example:7421"). A name is resolved at the start and before
+// each retry of the seed, at most once in kPause. If that fails, the previous addresses stay in use.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "net/wire/addr.hpp"
+#include "platform/net/host_resolver.hpp"
+
+namespace grapevine::io {
+
+struct NamedSeed {
+    base::EndpointId id;
+    std::string host;
+    std::uint16_t port = 0;
+    friend bool operator==(const NamedSeed&, const NamedSeed&) = default;
+};
+
+class NamedSeeds {
+public:
+    static constexpr base::Duration kPause = std::chrono::seconds(5);
+    static constexpr base::Duration kTimeout = std::chrono::seconds(10);
+
+    using Resolved = std::function<void(const wire::EndpointAddr&)>;
+
+    NamedSeeds(Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved, ResolverOptions options = {});
+
+    // Nothing for a seed without a name.
+    void resolve(const base::EndpointId& id);
+
+private:
+    struct Seed {
+        NamedSeed name;
+        std::unique_ptr<Resolver> resolver;
+        base::TimePoint next{};  // Not again before.
+        std::string failure{};   // That the log has.
+    };
+    void on_result(Seed& seed, const base::Result<std::vector<base::SocketAddr>>& result);
+
+    Runtime& runtime_;
+    Resolved resolved_;
+    std::map<base::EndpointId, Seed> seeds_;  // As many as were given.
+};
+
+}  // namespace grapevine::io

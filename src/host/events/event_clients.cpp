@@ -1,0 +1,206 @@
+#include "host/events/event_clients.hpp"
+
+#include <cerrno>
+#include <utility>
+
+#include <sys/socket.h>
+#include <boost/json/serialize.hpp>
+
+#include "host/control/control_request.hpp"
+#include "host/events/event_views.hpp"
+#include "host/host.hpp"
+
+namespace grapevine::io {
+
+base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer) {
+    if (buffer.size() < kClientFrameHeadBytes) return std::nullopt;
+    std::size_t size = 0;
+    for (const std::uint8_t byte : buffer.first(kClientFrameHeadBytes))
+        size = size << 8U | byte;
+    if (const auto fits = wire::check_event(size, {}); !fits) return tl::unexpected(fits.error());
+    if (buffer.size() - kClientFrameHeadBytes < size) return std::nullopt;
+    return std::optional(buffer.subspan(kClientFrameHeadBytes, size));
+}
+
+template <typename Use>
+auto EventClients::with(Id id, Use use) {
+    return [self = std::weak_ptr(self_), id, use](const auto&... arguments) {
+        const auto clients = self.lock();
+        if (!clients) return;
+        if (const auto client = (*clients)->clients_.find(id); client != (*clients)->clients_.end()) {
+            use(client->second, arguments...);
+            (*clients)->schedule(id, client->second);
+        }
+    };
+}
+
+EventClients::~EventClients() {
+    while (!clients_.empty())
+        drop(clients_.begin()->first);
+}
+
+void EventClients::add(Fd socket, std::variant<PubRequest, SubRequest> request) {
+    const Id id = ++last_;
+    const auto watch = host_.runtime().watch(socket.get(), [this, id] { on_readable(id, clients_.at(id)); });
+    if (!watch) return;
+    Client& client = clients_.emplace(id, Client{std::move(socket), std::move(request)}).first->second;
+    client.watch = *watch;
+    say(client, boost::json::serialize(boost::json::object{{"ok", true}, {"node", host_.stack().node().own_name()}}));
+    schedule(id, client);
+}
+
+void EventClients::drop(Id id) {
+    const Client& client = clients_.at(id);
+    host_.runtime().unwatch(client.watch);
+    for (const auto& task : {client.task, client.cursor_timer})
+        if (task) host_.runtime().cancel(*task);
+    if (client.subscription) host_.events().unsubscribe(*client.subscription);
+    if (client.answered < client.accepted) host_.events().withdraw(id);
+    clients_.erase(id);
+}
+
+void EventClients::say(Client& client, std::string_view line) {
+    client.out.append(line).push_back('\n');
+}
+
+void EventClients::on_readable(Id id, Client& client) {
+    const std::span<std::uint8_t> buffer = host_.runtime().scratch(kBufferBytes).first(kBufferBytes);
+    const ssize_t got = ::recv(client.socket.get(), buffer.data(), buffer.size(), 0);
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (got > 0 && !client.subscription) client.in.append(buffer.first(static_cast<std::size_t>(got)));
+    client.has_ended = client.has_ended || got <= 0;
+    serve(id, client);
+}
+
+void EventClients::schedule(Id id, Client& client) {
+    if (client.task) return;
+    client.task = host_.runtime().defer([this, id] {
+        clients_.at(id).task.reset();
+        serve(id, clients_.at(id));
+    });
+}
+
+void EventClients::serve(Id id, Client& client) {
+    const auto* sub = std::get_if<SubRequest>(&client.request);
+    if (!client.is_over && sub == nullptr) publish(id, client, std::get<PubRequest>(client.request));
+    if (!client.is_over && sub != nullptr && !client.subscription) subscribe(id, client, *sub);
+    if (!client.is_over && client.subscription) deliver(id, client, *sub);
+    if (client.has_ended || client.awaits_room || client.is_over)
+        host_.runtime().pause_reading(client.watch);
+    else
+        host_.runtime().resume_reading(client.watch);
+    write(id, client);
+}
+
+void EventClients::publish(Id id, Client& client, const PubRequest& request) {
+    wire::EventHeaders headers = request.headers;
+    if (!request.id.empty()) headers.emplace_back(wire::kEventIdHeader, request.id);
+    while (!client.awaits_room && !client.error) {
+        const auto frame = peek_client_frame(client.in.view());
+        if (!frame) client.error = frame.error();
+        if (!frame || !*frame) break;
+        const auto stored = with(id, [](Client& same, const base::Status& status) {
+            if (status && same.stored == same.answered) ++same.stored;
+            if (!status && !same.error) same.error = status.error();
+            ++same.answered;
+        });
+        if (!request.id.empty())
+            headers.back().second =
+                request.id + (client.accepted == 0 ? "" : ':' + std::to_string(client.accepted + 1));
+        const std::uint64_t duplicates = host_.events().engine().counters().duplicates;
+        const auto position = host_.events().publish(request.topic, headers, **frame, request.copies, stored, id);
+        if (position) {
+            ++client.accepted;
+            client.duplicates += host_.events().engine().counters().duplicates - duplicates;
+            client.in.consume(kClientFrameHeadBytes + (*frame)->size());
+        } else if (position.error().code == base::ErrorCode::busy) {
+            client.awaits_room = true;
+            host_.events().await_room(with(id, [](Client& same) { same.awaits_room = false; }));
+        } else {
+            client.error = position.error();
+        }
+    }
+    client.has_ended = client.has_ended || client.error;
+    client.is_over = client.has_ended && !client.awaits_room && client.answered == client.accepted;
+    if ((client.out.empty() || client.is_over) && std::exchange(client.told, client.stored) != client.stored)
+        say(client, R"({"stored":)" + std::to_string(client.stored) +
+                        (client.duplicates == 0 ? "" : R"(,"duplicates":)" + std::to_string(client.duplicates)) + "}");
+    if (client.is_over && client.error) say(client, encode_control_error(*client.error));
+    // Nobody is left to hear of keepers that may never come.
+    if ((client.has_ended || client.awaits_room) && !client.is_over)
+        host_.runtime().when_failed(client.watch, [this, id] { drop(id); });
+}
+
+void EventClients::subscribe(Id id, Client& client, const SubRequest& request) {
+    const auto fail = [&](const base::Error& error) {
+        say(client, encode_control_error(error));
+        client.is_over = true;
+    };
+    base::Result<wire::Cursor> cursor = wire::Cursor{request.pattern, request.start, {}};
+    if (request.has_cursor) {
+        const auto frame = peek_client_frame(client.in.view());
+        if (!frame) return fail(frame.error());
+        client.is_over = !*frame && client.has_ended;
+        if (!*frame) return;
+        if (!(*frame)->empty()) cursor = wire::parse_cursor(base::as_text(**frame), request.pattern);
+        client.in.clear();
+    }
+    if (!cursor) return fail(cursor.error());
+    const auto begun =
+        host_.events().subscribe(std::move(*cursor), wire::ReaderRole::subscriber, with(id, [](Client&) {}));
+    if (!begun) return fail(begun.error());
+    client.subscription = *begun;
+    if (request.has_cursor) send_cursor(client);
+}
+
+void EventClients::send_cursor(Client& client) {
+    std::string text = wire::cursor_text(host_.events().engine().cursor(*client.subscription));
+    if (text == client.cursor) return;
+    client.cursor = std::move(text);
+    say(client, R"({"event":"cursor","cursor":")" + client.cursor + "\"}");
+}
+
+void EventClients::deliver(Id id, Client& client, const SubRequest& request) {
+    const std::size_t before = client.out.size();
+    while (!client.has_ended && client.out.size() < kBufferBytes) {
+        const auto item = host_.events().next(*client.subscription);
+        if (!item) break;
+        boost::json::object line = json_of(host_, *item);
+        if (const auto* end = std::get_if<topics::CaughtUp>(&*item); end != nullptr && end->unreachable > 0)
+            line["waiting_for"] = json_of(host_, host_.events().engine().status(*client.subscription).awaited);
+        say(client, boost::json::serialize(line));
+        const auto* event = std::get_if<topics::Event>(&*item);
+        if (event != nullptr) say(client, base::as_text(event->content.payload));
+        if (event != nullptr && ++client.delivered == request.count) client.has_ended = true;
+    }
+    client.is_over = client.has_ended;
+    if (client.is_over && request.has_cursor) send_cursor(client);
+    if (client.is_over) return say(client, R"({"event":"end"})");
+    if (!request.has_cursor || client.cursor_timer || client.out.size() == before) return;
+    client.cursor_timer =
+        host_.runtime().at(host_.now() + kCursorEvery, kCursorEvery / 2, with(id, [this](Client& same) {
+                               same.cursor_timer.reset();
+                               if (!same.is_over) send_cursor(same);
+                           }));
+}
+
+void EventClients::write(Id id, Client& client) {
+    if (client.is_blocked) return;
+    const std::string_view rest = std::string_view(client.out).substr(client.written);
+    const ssize_t sent = rest.empty() ? 0 : ::send(client.socket.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno != EAGAIN && errno != EINTR) return drop(id);
+    client.written += static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+    if (client.written == client.out.size()) {
+        if (client.is_over) return drop(id);
+        const bool has_more = client.out.size() >= kBufferBytes || client.told != client.stored;
+        client.written = 0;
+        client.out.clear();
+        if (client.out.capacity() > 2 * kBufferBytes) client.out.shrink_to_fit();
+        if (!has_more) return;
+    }
+    // Also if more waits: others get their turn first.
+    client.is_blocked = true;
+    host_.runtime().when_writable(client.watch, with(id, [](Client& same) { same.is_blocked = false; }));
+}
+
+}  // namespace grapevine::io

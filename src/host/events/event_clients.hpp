@@ -1,0 +1,89 @@
+#pragma once
+
+// The clients of the control socket that publish or subscribe (docs/control-socket.md). Each has a socket of its own.
+// It sends *frames*: a length of four bytes, big-endian, and as many bytes. It gets lines of JSON, and after that of an
+// event its payload and a newline.
+//
+// Nothing is dropped. A publisher's socket is not read while its log is busy, and a subscriber's events are not taken
+// while its socket is full.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "base/wire/stream_buffer.hpp"
+#include "host/events/event_desk.hpp"
+#include "host/events/event_request.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/process_ledger.hpp"
+
+namespace grapevine::io {
+
+// The first frame in `buffer`; nothing while it is not whole. Errors: it is larger than an event.
+base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer);
+inline constexpr std::size_t kClientFrameHeadBytes = 4;
+
+class EventClients {
+public:
+    static constexpr std::size_t kClientsMax = 256;
+    static constexpr std::size_t kBufferBytes = 128U << 10U;
+    static constexpr base::Duration kCursorEvery = std::chrono::milliseconds(200);
+
+    // `host` outlives this.
+    explicit EventClients(Host& host) : host_(host) {}
+    ~EventClients();
+    EventClients(const EventClients&) = delete;
+    EventClients& operator=(const EventClients&) = delete;
+
+    [[nodiscard]] bool is_full() const { return clients_.size() >= kClientsMax; }
+    void add(Fd socket, std::variant<PubRequest, SubRequest> request);
+
+private:
+    using Id = std::uint64_t;
+    struct Client {
+        Fd socket;
+        std::variant<PubRequest, SubRequest> request;
+        ConnectionRoom room{2};
+        WatchId watch{};
+        std::optional<TaskId> task{}, cursor_timer{};
+        wire::StreamBuffer in{};
+        std::string out{};
+        std::size_t written = 0;  // Of `out`.
+        bool is_blocked = false;  // It waits for its socket.
+        bool has_ended = false;   // Its input, or our interest in it.
+        bool is_over = false;     // It is closed when `out` is written.
+
+        std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0, duplicates = 0;  // Events of a publisher.
+        bool awaits_room = false;
+        std::optional<base::Error> error{};
+
+        std::optional<topics::SubscriptionId> subscription{};
+        std::uint64_t delivered = 0;
+        std::string cursor{};  // As last sent.
+    };
+
+    // A callback that calls `use` and has the client served, if it is still there.
+    template <typename Use>
+    auto with(Id id, Use use);
+    void on_readable(Id id, Client& client);
+    void schedule(Id id, Client& client);
+    void serve(Id id, Client& client);
+    void publish(Id id, Client& client, const PubRequest& request);
+    void subscribe(Id id, Client& client, const SubRequest& request);
+    void deliver(Id id, Client& client, const SubRequest& request);
+    void send_cursor(Client& client);
+    static void say(Client& client, std::string_view line);
+    void write(Id id, Client& client);
+    void drop(Id id);
+
+    Host& host_;
+    Id last_ = 0;
+    std::map<Id, Client> clients_;
+    // Owned here and, weakly, by the callbacks of the desk, which may outlive this.
+    std::shared_ptr<EventClients*> self_ = std::make_shared<EventClients*>(this);
+};
+
+}  // namespace grapevine::io

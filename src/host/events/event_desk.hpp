@@ -1,0 +1,71 @@
+#pragma once
+
+// The event streams of one node on the loop. It gives their disk operations to the DiskWorker, and passes what the
+// service reports to whoever has asked: the application, or a client of the control socket. Callbacks come in a turn of
+// the host, and may call this.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <unordered_map>
+
+#include "host/loop_share.hpp"
+#include "services/topics/engine.hpp"
+
+namespace grapevine::services {
+class Topics;
+}
+
+namespace grapevine::io {
+
+class Host;
+namespace topics = services::topics;
+
+class EventDesk {
+public:
+    using Stored = std::function<void(const base::Status&)>;
+
+    // `host` and `share` outlive this. `root` is the folder of the logs; empty: they are in memory.
+    EventDesk(Host& host, LoopShare& share, std::filesystem::path root);
+    EventDesk(const EventDesk&) = delete;
+    EventDesk& operator=(const EventDesk&) = delete;
+
+    // While the node starts: does it at once, so that the logs are open when the start returns.
+    void execute_now(const topics::DiskOp& op);
+    // Blocks until the operations under way are done.
+    void wait_for_disk();
+    void on_report(topics::Report& report);
+
+    // As topics::Engine has them. `stored` may be empty; otherwise it is called once, unless the node goes first.
+    base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
+                                         base::ByteView payload, std::uint32_t copies, Stored stored,
+                                         std::uint64_t client = 0);
+    void withdraw(std::uint64_t client);
+    // `room` is called once, when publishing that was `busy` may be tried again.
+    void await_room(std::function<void()> room) { awaiting_room_.push_back(std::move(room)); }
+    base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role,
+                                                   std::function<void()> readable);
+    void unsubscribe(topics::SubscriptionId id);
+    [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
+    [[nodiscard]] const topics::Engine& engine() const;
+
+private:
+    [[nodiscard]] services::Topics& service() const;
+    void submit(topics::DiskOp op);
+
+    Host& host_;
+    LoopShare& share_;
+    std::filesystem::path root_;
+    bool has_submitted_ = false;
+    std::uint64_t last_token_ = 0;
+    std::unordered_map<std::uint64_t, Stored> stored_;  // The publisher limits them.
+    std::vector<std::function<void()>> awaiting_room_;
+    std::map<topics::SubscriptionId, std::function<void()>> readable_;
+    // Owned here and, weakly, by operations under way, which may outlive this.
+    std::shared_ptr<EventDesk*> self_ = std::make_shared<EventDesk*>(this);
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,58 @@
+#include "host/faults/full_disk.hpp"
+
+#include <cerrno>
+#include <csignal>
+#include <mutex>
+
+#include <sys/resource.h>
+
+#include "platform/files/fd.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+// The limit belongs to the process, and so does this.
+struct FileLimit {
+    std::mutex mutex;
+    int users = 0;
+    rlim_t former = RLIM_INFINITY;
+};
+
+FileLimit& file_limit() {
+    static FileLimit limit;
+    return limit;
+}
+
+bool set_soft_limit(rlim_t bytes) {
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_FSIZE, &limit) != 0) return false;
+    limit.rlim_cur = bytes;
+    return ::setrlimit(RLIMIT_FSIZE, &limit) == 0;
+}
+
+}  // namespace
+
+// SIGXFSZ, which would end the process, stays ignored: a write of another thread may be on its way when the limit ends.
+base::Result<FullDisk> FullDisk::begin() {
+    FileLimit& shared = file_limit();
+    const std::lock_guard lock(shared.mutex);
+    if (shared.users == 0) {
+        rlimit limit{};
+        std::signal(SIGXFSZ, SIG_IGN);
+        if (::getrlimit(RLIMIT_FSIZE, &limit) != 0 || !set_soft_limit(0))
+            return tl::unexpected(system_error("size of files", "cannot be limited", errno));
+        shared.former = limit.rlim_cur;
+    }
+    ++shared.users;
+    return FullDisk();
+}
+
+FullDisk::~FullDisk() {
+    if (!lives_) return;
+    FileLimit& shared = file_limit();
+    const std::lock_guard lock(shared.mutex);
+    if (--shared.users == 0) static_cast<void>(set_soft_limit(shared.former));
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,71 @@
+// What a host lets be done to it on purpose: faults of its packets, and other ports for its sockets.
+
+#include <utility>
+#include <vector>
+
+#include "host/host.hpp"
+
+namespace grapevine::io {
+
+void Host::begin_fault(PacketFaults::Id id, const PacketRule& rule) {
+    if (!faults_) {
+        const auto received = [this](const quic::ReceivedDatagram& datagram) {
+            stack_->on_datagram(datagram, now());
+            touch();
+        };
+        faults_ = std::make_unique<FaultyNetwork>(runtime_, *stack_, fault_counters_, received,
+                                                  [this](const quic::Transmit& batch) { transmit(batch); });
+    }
+    faults_->add(id, rule);
+}
+
+void Host::end_fault(PacketFaults::Id id) {
+    if (!faults_) return;
+    faults_->remove(id);
+    if (!faults_->has_rules()) faults_.reset();
+}
+
+// The relay keeps the TCP ports that it took beside the first UDP ports.
+std::vector<base::SocketAddr> Host::relay_addrs() const {
+    std::vector<base::SocketAddr> all = announced_;
+    for (base::SocketAddr& addr : all)
+        for (const Socket& socket : sockets_)
+            if (addr.family == socket.udp->bound().family && addr.port == socket.udp->bound().port)
+                addr.port = socket.udp->local().port;
+    return all;
+}
+
+base::Status Host::shift_ports() {
+    struct Fresh {
+        std::unique_ptr<UdpSocket> udp;
+        WatchId watch;
+    };
+    std::vector<Fresh> all;
+    const auto give_up = [&](const base::Error& error) {
+        for (const Fresh& fresh : all)
+            runtime_.unwatch(fresh.watch);
+        return tl::unexpected(error);
+    };
+    for (Socket& entry : sockets_) {
+        base::SocketAddr addr = entry.udp->bound();
+        addr.port = 0;
+        auto udp = UdpSocket::bind(addr);
+        if (!udp) return give_up(udp.error());
+        const auto watch =
+            runtime_.watch((*udp)->fd(), [this, &socket = *entry.udp] { on_readable(socket, SocketRole::own); });
+        if (!watch) return give_up(watch.error());
+        all.push_back({std::move(*udp), *watch});
+    }
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        Socket& entry = sockets_[i];
+        runtime_.unwatch(std::exchange(entry.watch, all[i].watch));
+        entry.udp->move_to(*all[i].udp);
+        if (entry.udp->blocked()) await_writable(entry);
+    }
+    port_mapping_.reset();  // It led to the former port.
+    find_addrs();
+    announce();
+    return {};
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,62 @@
+#pragma once
+
+// The faults that clients of the control socket have injected into this node. Each is a lease that ends with
+// `end(holder)`, which is also called when the client disconnects. So a command that dies leaves no fault behind.
+//
+// Faults add up: each datagram passes all rules, clock skews are summed, and of on-or-off faults the stronger wins. At
+// most kFaultsMax are active; further ones are refused.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "host/faults/fault_spec.hpp"
+#include "host/faults/full_disk.hpp"
+#include "host/host.hpp"
+
+namespace grapevine::io {
+
+struct ActiveFault {
+    PacketFaults::Id id = 0;  // Counts the faults of this node: 1, 2, ...
+    std::uint64_t holder = 0;
+    FaultSpec spec;
+    base::TimePoint since;
+};
+
+class NodeFaults {
+public:
+    static constexpr std::size_t kFaultsMax = 32;
+
+    // `host` outlives this.
+    explicit NodeFaults(Host& host) : host_(host) {}
+    // Ends all.
+    ~NodeFaults();
+    NodeFaults(const NodeFaults&) = delete;
+    NodeFaults& operator=(const NodeFaults&) = delete;
+
+    // All of it or nothing. Errors: exhausted; invalid (a relay, where this node serves none); no port, or no limit for
+    // files, to be had.
+    base::Result<ActiveFault> begin(std::uint64_t holder, FaultSpec spec);
+    // Those that have ended by this.
+    std::vector<ActiveFault> end(std::uint64_t holder);
+    [[nodiscard]] std::vector<ActiveFault> active() const;
+    [[nodiscard]] std::size_t size() const { return faults_.size(); }
+
+private:
+    struct Entry {
+        ActiveFault fault;
+        std::vector<FullDisk> disk;  // One, or none.
+    };
+    void undo(const ActiveFault& fault);
+    void apply_relay_fault();
+    void tell_health();
+
+    Host& host_;
+    std::map<PacketFaults::Id, Entry> faults_;
+    PacketFaults::Id last_id_ = 0;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,29 @@
+#include "host/files/admission_files.hpp"
+
+#include <utility>
+
+#include "kernel/wire/digest.hpp"
+#include "platform/files/files.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+constexpr std::string_view kTicket = "ticket file";
+constexpr mode_t kMode = 0644;
+
+}  // namespace
+
+base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path) {
+    const auto text = read_file(kTicket, path, stack::kAdmissionFileMax, Privacy::anyone);
+    if (!text) return tl::unexpected(text.error());
+    auto ticket = wire::parse_admission_text(*text);
+    if (!ticket) return base::invalid(file_subject(kTicket, path) + ": " + ticket.error().message);
+    return ticket;
+}
+
+base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket) {
+    return write_file_atomically(kTicket, path, wire::admission_text(ticket) + "\n", kMode, Durability::synced);
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,19 @@
+#pragma once
+
+// Reads and writes admission tickets as files. Each is one line of text (services/admission/wire/admission.hpp), and
+// is not secret. Errors begin with the file's name. A truncated or altered file is invalid.
+
+#include <filesystem>
+
+#include "base/result.hpp"
+#include "host/stack/state/saved_admission.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::io {
+
+base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path);
+
+// The text and a newline, atomically; what was there is replaced.
+base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket);
+
+}  // namespace grapevine::io

@@ -1,0 +1,30 @@
+#include "host/files/directory_files.hpp"
+
+#include <system_error>
+
+#include "platform/files/files.hpp"
+
+namespace grapevine::io {
+
+std::string DirectoryFiles::subject(stack::FileName file) const {
+    return file_subject(file.kind, directory_ / file.name);
+}
+
+std::vector<std::string> DirectoryFiles::names() const {
+    std::vector<std::string> all;
+    std::error_code error;
+    for (std::filesystem::directory_iterator it(directory_, error), end; !error && it != end; it.increment(error))
+        all.push_back(it->path().filename().string());
+    return all;
+}
+
+base::Result<std::string> DirectoryFiles::read(stack::FileName file, std::size_t bytes_max) const {
+    return read_file(file.kind, directory_ / file.name, bytes_max, Privacy::anyone);
+}
+
+base::Status DirectoryFiles::write(stack::FileName file, std::string_view content, stack::Survives survives) {
+    const Durability durability = survives == stack::Survives::power_cut ? Durability::synced : Durability::process;
+    return write_file_atomically(file.kind, directory_ / file.name, content, 0600, durability);
+}
+
+}  // namespace grapevine::io

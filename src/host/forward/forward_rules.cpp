@@ -1,0 +1,136 @@
+#include "host/forward/forward_rules.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+
+#include <sys/un.h>
+
+#include "base/encoding.hpp"
+#include "base/socket_addr.hpp"
+#include "kernel/wire/digest.hpp"
+#include "kernel/wire/names.hpp"
+#include "net/wire/addr.hpp"
+#include "net/wire/dns.hpp"
+#include "services/delivery/wire/delivery.hpp"
+
+namespace grapevine::io {
+namespace {
+
+std::pair<std::string, std::string> halves_of(const std::string& text, std::size_t equals) {
+    return {text.substr(0, equals), equals == std::string::npos ? "" : text.substr(equals + 1)};
+}
+
+base::Status add_exposed(ForwardRules& rules, const std::string& text) {
+    const auto [service, address] = halves_of(text, text.find('='));
+    if (address.empty()) return base::invalid("must be SERVICE=ADDRESS, as in pg=127.0.0.1:5432");
+    if (auto named = wire::check_services({service}); !named) return named;
+    const auto backend = StreamAddr::parse(address);
+    if (!backend) return tl::unexpected(backend.error());
+    if (!rules.exposed.emplace(service, ExposeRule{*backend}).second)
+        return base::invalid("the service is given twice");
+    return {};
+}
+
+base::Status add_allowed(ForwardRules& rules, const std::string& text) {
+    const auto [service, who] = halves_of(text, text.find('='));
+    const auto rule = rules.exposed.find(service);
+    if (who.empty()) return base::invalid("must be SERVICE=WHO, as in pg=mesh1.app");
+    const bool is_dumbpipe = who.starts_with(kDumbpipePrefix);
+    const auto id = base::EndpointId::parse(who.substr(is_dumbpipe ? kDumbpipePrefix.size() : 0));
+    if (is_dumbpipe && !id) return base::invalid("a dumbpipe is named by its whole id, 64 hex digits");
+    const auto parts = wire::split_name(who);
+    if (parts && !parts->digits.empty())
+        return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
+    if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
+    if (auto named = wire::check_services({service}); !named) return named;
+    if (rule == rules.exposed.end())  // No error: whoever deletes only the service from the settings wants it gone.
+        rules.allowed_in_vain.insert(service);
+    else
+        rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
+    return {};
+}
+
+base::Status add_proxy_protocol(ForwardRules& rules, const std::string& service) {
+    const auto rule = rules.exposed.find(service);
+    if (rule == rules.exposed.end()) return base::invalid("no such service is exposed");
+    rule->second.sends_proxy_header = true;
+    return {};
+}
+
+base::Status add_forward(ForwardRules& rules, const std::string& text) {
+    const auto [address, name] = halves_of(text, text.rfind('='));
+    if (name.empty()) return base::invalid("must be ADDRESS=NAME/SERVICE, as in 15432=mesh1.db/pg");
+    const auto listen = StreamAddr::parse(address);
+    if (!listen) return tl::unexpected(listen.error());
+    if (!listen->is_unix() && !base::SocketAddr::parse(listen->text()))
+        return base::invalid("a listener needs an IP address, or a port alone for 127.0.0.1");
+    if (auto named = check_forward_target(name); !named) return named;
+    if (!rules.forwards.emplace(*listen, name).second) return base::invalid("the address is given twice");
+    return {};
+}
+
+}  // namespace
+
+base::Result<StreamAddr> StreamAddr::parse(std::string_view text) {
+    if (text.starts_with('/')) {
+        if (text.size() < sizeof sockaddr_un::sun_path && base::printable(text, text.size()) == text)
+            return StreamAddr{std::string(text)};
+        return base::invalid("the path of a socket has at most 107 printable ASCII characters");
+    }
+    const std::size_t colon = text.rfind(':');
+    StreamAddr addr{colon == std::string_view::npos ? "127.0.0.1" : std::string(text.substr(0, colon))};
+    const std::string_view port = colon == std::string_view::npos ? text : text.substr(colon + 1);
+    const bool has_port = std::from_chars(port.begin(), port.end(), addr.port).ptr == port.end() && addr.port != 0;
+    if (const auto ip = base::SocketAddr::parse(addr.host + ":1"); has_port && ip) {
+        const std::string canonical = ip->text();
+        return StreamAddr{canonical.substr(0, canonical.rfind(':')), addr.port};
+    }
+    const auto is_of_host = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
+               c == '.';
+    };
+    if (has_port && !addr.host.empty() && std::ranges::all_of(addr.host, is_of_host) && wire::DnsName::parse(addr.host))
+        return addr;
+    return base::invalid("an address is PORT (1 to 65535), HOST:PORT, [IP6]:PORT or /PATH");
+}
+
+std::string StreamAddr::text() const {
+    return is_unix() ? host : host + ':' + std::to_string(port);
+}
+
+// No name of a mesh is as long as an id.
+bool ExposeRule::allows(const stack::Caller& caller) const {
+    return caller.is_among(allowed);
+}
+
+bool ExposeRule::allows_dumbpipe(const base::EndpointId& id) const {
+    return std::ranges::count(allowed, dumbpipe_name(id)) > 0;
+}
+
+std::string dumbpipe_name(const base::EndpointId& id) {
+    return std::string(kDumbpipePrefix) + id.hex();
+}
+
+base::Status check_forward_target(std::string_view target) {
+    if (is_dumbpipe_target(target) && wire::parse_ticket(target)) return {};
+    const auto [node, service] = wire::split_service(target);
+    if (!service || !wire::is_target_name(target) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
+        return base::invalid(
+            "a service is named as mesh1.db/pg, mesh1.db.239dc9/pg or ID/pg; a dumbpipe by its ticket");
+    return wire::check_services({std::string(*service)});
+}
+
+base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts) {
+    ForwardRules rules;
+    for (const auto& [flag, values, add] :
+         {std::tuple("expose", &texts.expose, &add_exposed), std::tuple("allow", &texts.allow, &add_allowed),
+          std::tuple("proxy-protocol", &texts.proxy_protocol, &add_proxy_protocol),
+          std::tuple("forward", &texts.forward, &add_forward)})
+        for (const std::string& value : *values)
+            if (const auto added = add(rules, value); !added)
+                return base::invalid(std::string(flag) + " '" + base::printable(value) + "': " + added.error().message);
+    return rules;
+}
+
+}  // namespace grapevine::io

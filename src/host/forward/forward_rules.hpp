@@ -1,0 +1,65 @@
+#pragma once
+
+// What a node exposes, to whom, and what it forwards, as users write it (docs/forwarding.md).
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "host/stack/caller.hpp"
+
+namespace grapevine::io {
+
+// Where a program on this side listens or connects.
+struct StreamAddr {
+    std::string host;  // An IP address or a name. Without a port: the absolute path of a Unix socket.
+    std::uint16_t port = 0;
+
+    // "5432" for 127.0.0.1, "HOST:PORT", "[IP6]:PORT", or "/PATH".
+    static base::Result<StreamAddr> parse(std::string_view text);
+    [[nodiscard]] bool is_unix() const { return port == 0; }
+    [[nodiscard]] std::string text() const;
+    friend auto operator<=>(const StreamAddr&, const StreamAddr&) = default;
+};
+
+struct ExposeRule {
+    StreamAddr backend;
+    std::vector<std::string> allowed{};  // Ids in hex, "mesh.type", "mesh", or dumbpipe_name().
+    bool sends_proxy_header = false;
+    [[nodiscard]] bool allows(const stack::Caller& caller) const;
+    [[nodiscard]] bool allows_dumbpipe(const base::EndpointId& id) const;
+    friend bool operator==(const ExposeRule&, const ExposeRule&) = default;
+};
+
+struct ForwardRules {
+    std::map<std::string, ExposeRule, std::less<>> exposed;  // By service.
+    std::map<StreamAddr, std::string> forwards;              // To "mesh.type/service", or a ticket.
+    std::set<std::string> allowed_in_vain;                   // Services with callers, but no backend.
+};
+
+// The values of the settings with these names.
+struct ForwardTexts {
+    std::vector<std::string> expose{};          // "SERVICE=ADDR"
+    std::vector<std::string> allow{};           // "SERVICE=WHO"
+    std::vector<std::string> proxy_protocol{};  // "SERVICE"
+    std::vector<std::string> forward{};         // "ADDR=NAME/SERVICE" or "ADDR=TICKET"
+};
+// Errors name the value and its rule.
+base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts);
+// A name or an id, a slash, and a service; or the ticket of a dumbpipe.
+base::Status check_forward_target(std::string_view target);
+// Whether a valid target is a ticket.
+inline bool is_dumbpipe_target(std::string_view target) {
+    return target.find('/') == std::string_view::npos;
+}
+
+// A dumbpipe shows no admission ticket, so no revocation applies to it. That is why rules have a name of their own for
+// it: the id of a member must not let that member in by this protocol.
+inline constexpr std::string_view kDumbpipePrefix = "dumbpipe:";
+std::string dumbpipe_name(const base::EndpointId& id);
+
+}  // namespace grapevine::io

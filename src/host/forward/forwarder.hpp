@@ -1,0 +1,151 @@
+#pragma once
+
+// Carries the TCP and Unix connections of unchanged programs over streams by name (docs/forwarding.md). It *exposes*
+// local backends as services, and *forwards* local listeners to services. It uses the node as any application does.
+//
+// Rules
+//  1. A stream is accepted only if a rule names its caller, and once its backend has accepted. Otherwise it is refused
+//     with the reason, and the caller's node tries another instance.
+//  2. New rules end the connections that they no longer permit, and no others. A forward whose address is in use is
+//     left out, and does not keep the others from taking effect: one of them may withdraw access.
+//  3. Rules that commands add are kept beside those of the settings, and win over them.
+//  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
+//     among the last kFailuresKept. Callers that were not allowed make room there first, since anybody can be one.
+//  5. A dumbpipe cannot name a service. It gets the one whose rule names it, and rules may name it only once.
+//
+// The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
+// outlast its stream, with data that its program has not read. While these hold as much as all streams may, new
+// ones fail.
+
+#include <array>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "host/forward/dumbpipe.hpp"
+#include "host/forward/stream_sockets.hpp"
+#include "host/forward/tunnel.hpp"
+
+namespace grapevine::io {
+
+// `exhausted`: a node had no descriptor or no stream left.
+enum class ForwardEnd : std::uint8_t { finished, reset, not_offered, not_allowed, no_path, backend_refused, exhausted };
+inline constexpr std::array<std::string_view, 7> kForwardEnds{
+    "finished", "reset", "not_offered", "not_allowed", "no_path", "backend_refused", "exhausted"};
+
+struct ForwardedRow {
+    std::uint64_t number = 0;
+    stack::StreamSide side = stack::StreamSide::ours;  // Who opened it.
+    std::string name;                                  // As addressed.
+    std::string local;                                 // The address of the client, or of the backend.
+    base::TimePoint began;
+    std::optional<stack::Caller> peer{};  // Of ours, and of a dumbpipe, only the id, once it is known.
+    std::uint64_t sent = 0, received = 0;
+    ForwardEnd end = ForwardEnd::finished;  // Of one that has failed.
+    std::string reason{};
+};
+
+class Forwarder {
+public:
+    static constexpr std::size_t kFailuresKept = 256;
+    // Of one listener, connections that wait for their streams. Further clients wait in the kernel.
+    static constexpr std::size_t kOpeningMax = 512;
+
+    Forwarder(Host& host, const HostConfig& config);
+
+    // Replaces the rules of the settings. Errors: an address cannot be listened at, a backend is a forward, the
+    // application serves the service itself, there are too many, or a rule needs HostConfig::dumbpipe.
+    base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
+    base::Status add(ForwardRules rules);
+    // One of the settings is back when they are read again. Errors: not_found.
+    base::Status remove_exposed(const std::string& service);
+    base::Status remove_forward(const StreamAddr& listen);
+    [[nodiscard]] const ForwardRules& rules() const { return rules_; }
+    // Sentences about a rule that may not do what its author expects.
+    [[nodiscard]] std::vector<std::string> warnings(const std::string& service, const ExposeRule& rule) const;
+
+    // For a client of the control socket. It is sent one line, which says whether the stream is open, and then its
+    // bytes.
+    void dial(const std::string& name, Fd socket);
+
+    // True: it was for the forwarder, and for nobody else.
+    bool on_event(stack::Event& event);
+
+    [[nodiscard]] std::vector<ForwardedRow> connections() const;
+    [[nodiscard]] const std::list<ForwardedRow>& failures() const { return failures_; }
+    // The last ones that have ended, well or not.
+    [[nodiscard]] const std::list<ForwardedRow>& dials() const { return dials_; }
+    void add_counters(std::vector<stack::NamedCounter>& counters) const;
+
+private:
+    using Key = std::variant<stack::ByteStreamRef, DumbpipeRef>;
+    struct Connection {
+        ForwardedRow row;
+        std::optional<StreamAddr> listener;   // Of ours, unless it is a dial.
+        Fd client{};                          // Of ours, until its stream is open.
+        std::unique_ptr<BackendDial> dial{};  // Of theirs, likewise.
+        std::unique_ptr<TunnelStream> stream{};
+        std::vector<stack::ByteStreamEvent> early{};  // A dumbpipe does not wait for the backend.
+        std::unique_ptr<Tunnel> tunnel{};
+        std::size_t unread = 0;  // When its stream ended.
+        ConnectionRoom room{2};
+    };
+    struct Listening {
+        std::unique_ptr<ForwardListener> socket;
+        std::size_t opening = 0;
+    };
+
+    // forwarder_rules.cpp
+    base::Status apply(ForwardRules configured, ForwardRules added);
+    [[nodiscard]] base::Status check(const ForwardRules& rules) const;
+    [[nodiscard]] base::Status check_dumbpipes(const ForwardRules& rules) const;
+    base::Status listen();
+    void offer(const ForwardRules& rules);
+    [[nodiscard]] const ExposeRule* rule_for(std::string_view name) const;
+    [[nodiscard]] bool is_permitted(const Key& key, const Connection& connection) const;
+
+    // forwarder_dumbpipe.cpp
+    void dial_dumbpipe(Connection connection);
+    bool on_quic_event(quic::Event& event);
+    void on_dumbpipe_connected(const quic::Connected& event);
+    void on_dumbpipe_opened(const quic::StreamOpened& event);
+    void on_dumbpipe_closed(quic::ConnectionRef connection, quic::Event& event);
+    void on_dumbpipe_event(DumbpipeRef key, quic::Event& event);
+    void close_forbidden_dumbpipes();
+    // Null: no rule names it.
+    [[nodiscard]] const std::string* service_of_dumbpipe(const base::EndpointId& id) const;
+    [[nodiscard]] bool has_room_for_dumbpipe(stack::StreamSide side) const;
+
+    void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<Fd> client,
+              const std::string& from);
+    void submit(Connection connection);
+    void on_opened(const stack::ByteStreamRef& stream, const delivery::Finished& finished);
+    void on_call(const delivery::Handle& call, const ExposeRule& rule);
+    void dial_backend(const Key& key, const StreamAddr& backend);
+    void on_backend(const Key& key, base::Result<Fd> socket);
+    void join_client(const Key& key);
+    void join(const Key& key, Fd socket, base::Bytes first);
+    void pass_on(Connection& connection, stack::ByteStreamEvent& event);
+    // At whatever stage it is.
+    void end(Key key, ForwardEnd how, const std::string& reason);
+    void record(const Connection& connection, ForwardEnd how, const std::string& reason);
+    [[nodiscard]] static ForwardedRow row_of(const Connection& connection);
+
+    Host& host_;
+    telemetry::Recorder* recorder_;
+    std::uint64_t unread_max_, unread_ = 0;
+    bool speaks_dumbpipe_;
+    ForwardRules configured_, added_, rules_;  // The last is the two together.
+    std::map<StreamAddr, Listening> listeners_;
+    std::map<Key, Connection> connections_;
+    std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // That have dialled, and that a rule names.
+    std::list<ForwardedRow> failures_, dials_;
+    std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // So that those of the next start are others.
+    std::array<std::uint64_t, kForwardEnds.size()> ended_{};
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,66 @@
+#pragma once
+
+// Copies bytes between a socket and an open stream.
+//
+// - Each direction ends by itself (half-close). Any other end of one side resets the other.
+// - The socket is read only as far as the stream has room, and the peer gets credit only for what the socket took. So
+//   back-pressure reaches the sender.
+// - A program often says why before it hangs up. So what came before a reset has kLastBytesMax to reach the peer.
+// - An answer that has arrived whole is written to the socket, even if its node leaves meanwhile.
+
+#include <functional>
+#include <list>
+#include <string>
+
+#include "host/forward/tunnel_stream.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+inline constexpr base::Duration kLastBytesMax = std::chrono::seconds(1);
+
+class Tunnel {
+public:
+    // Called once, at the end of a turn; it must destroy this. Empty: both sides have said all.
+    using Ended = std::function<void(const std::string& error)>;
+
+    // `stream` outlives this. `first` is written to the socket before all else.
+    Tunnel(Runtime& runtime, TunnelStream& stream, Fd socket, base::Bytes first, Ended ended);
+    ~Tunnel();
+    Tunnel(const Tunnel&) = delete;
+    Tunnel& operator=(const Tunnel&) = delete;
+
+    void on_event(stack::ByteStreamEvent& event);
+
+    // Bytes, to and from the peer.
+    [[nodiscard]] std::uint64_t sent() const { return sent_; }
+    [[nodiscard]] std::uint64_t received() const { return received_; }
+    // That the socket has yet to take.
+    [[nodiscard]] std::size_t waiting() const;
+
+private:
+    void read_socket();
+    void pause_reading();
+    void write_stream(base::ByteView data);
+    void write_socket();
+    void on_socket_error(int error);
+    void reset_when_sent(base::TimePoint latest);
+    void end(std::string error);
+
+    Runtime& runtime_;
+    TunnelStream& stream_;
+    Fd socket_;
+    Ended ended_;
+    WatchId watch_;
+    TaskId task_;
+    base::Bytes to_stream_;  // For which it had no room.
+    std::list<base::Bytes> to_socket_;
+    std::size_t written_ = 0;  // Of the first of these.
+    std::size_t own_bytes_;    // Of `first`, still to write.
+    std::uint64_t sent_ = 0, received_ = 0;
+    std::string ending_;  // Of the stream, if it has not finished.
+    int error_ = 0;       // Of the socket.
+    bool has_read_all_ = false, has_peer_finished_ = false, is_stream_over_ = false;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,50 @@
+#pragma once
+
+// The side of a forwarded connection that leads to the peer. Its calls take effect in the next turn of the host.
+
+#include <string_view>
+
+#include "host/stack/stack_types.hpp"
+
+namespace grapevine::io {
+
+class Host;
+
+// The codes with which a forwarder resets a stream.
+enum class TunnelReset : std::uint32_t { by_program = 1, by_rule = 2 };
+
+class TunnelStream {
+public:
+    virtual ~TunnelStream() = default;
+
+    // One of these two decides a stream that is not open yet. accept() is for one that the peer asked for; false: the
+    // peer has given up.
+    virtual bool accept() = 0;
+    virtual void refuse(std::string_view reason) = 0;
+
+    // Returns how much there was room for. If that is less than given, StreamRoom or the end of the stream follows.
+    virtual std::size_t write(base::ByteView data, node::Last last) = 0;
+    virtual void consume(std::size_t bytes) = 0;
+    [[nodiscard]] virtual quic::SendState send_state() const = 0;
+    // Resets it, unless it is over.
+    virtual void close(TunnelReset code) = 0;
+};
+
+// A stream by name, on the session with another node.
+class NamedStream final : public TunnelStream {
+public:
+    NamedStream(Host& host, stack::ByteStreamRef stream) : host_(host), stream_(stream) {}
+
+    bool accept() override;
+    void refuse(std::string_view reason) override;
+    std::size_t write(base::ByteView data, node::Last last) override;
+    void consume(std::size_t bytes) override;
+    [[nodiscard]] quic::SendState send_state() const override;
+    void close(TunnelReset code) override;
+
+private:
+    Host& host_;
+    stack::ByteStreamRef stream_;
+};
+
+}  // namespace grapevine::io

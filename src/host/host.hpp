@@ -1,0 +1,219 @@
+#pragma once
+
+// Runs one stack::Stack on real UDP sockets in a Runtime.
+//
+// A turn has two parts. The urgent part reads the sockets, feeds the stack, sends the data that it forwards, and
+// reports its events. The deferred part runs when the loop has nothing more to read, at most Runtime::kQuietMax later.
+// It runs the timers, sends acknowledgements and announcements, and arms one timer. So a message is forwarded before it
+// is acknowledged, and several turns share one deferred part. An echo (net/quic/echoes.hpp) is answered as it is read,
+// without a turn.
+//
+// Call touch() after calling the stack from outside. All touches in one turn of the runtime cause one turn of the host.
+//
+// Timers may run late by an eighth of their duration, at most kTimerSlack. So nearby deadlines share a wake-up, while
+// short pacing timers stay exact. Their lateness is reported to all stacks of the loop (loop_share.hpp).
+
+#include <deque>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/result.hpp"
+#include "base/rng.hpp"
+#include "base/socket_addr.hpp"
+#include "host/faults/faulty_network.hpp"
+#include "host/loop_share.hpp"
+#include "host/net/port_mapping.hpp"
+#include "host/relay/node_relays.hpp"
+#include "host/stack/mesh_health.hpp"
+#include "host/stack/stack.hpp"
+#include "host/telemetry/leak_watch.hpp"
+#include "host/telemetry/node_telemetry.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/net/interfaces.hpp"
+#include "platform/net/send_health.hpp"
+#include "platform/net/side_sockets.hpp"
+#include "platform/net/udp_socket.hpp"
+#include "telemetry/health.hpp"
+#include "telemetry/ledger.hpp"
+#include "telemetry/steps.hpp"
+
+namespace grapevine::io {
+
+class EventDesk;
+class Forwarder;
+
+struct HostConfig {
+    stack::Config stack;
+    // Where to listen, at most kSocketsMax. Empty: 0.0.0.0:0, and [::]:0 where the machine has IPv6.
+    std::vector<base::SocketAddr> bind;
+    // Where a former incarnation of this node listened: such a port is taken again where `bind` leaves the port open
+    // and nobody else has it meanwhile, so that tickets stay good.
+    std::vector<base::SocketAddr> former;
+    // Announced in place of the addresses that this machine has (announced_addrs.hpp); port 0: the bound one.
+    std::vector<base::SocketAddr> advertise;
+    // Relays of which the nearest becomes this node's home. None: one that its mesh uses, where it is behind a NAT.
+    std::vector<wire::RelayUrl> relays;
+    RelayLinksConfig relay;
+    bool serve_relay = false;          // For others.
+    bool dumbpipe = false;             // Set by speak_dumbpipe() (forward/dumbpipe.hpp).
+    std::filesystem::path events_dir;  // Of the event logs, if `stack.topics` has a disk.
+    // Outlives the host; null: nothing is recorded.
+    NodeTelemetry* telemetry = nullptr;
+    // The steps of the whole start, of which the host's become some; null: none. Used in start() only.
+    telemetry::Steps* boot = nullptr;
+};
+
+class HostListener {
+public:
+    virtual ~HostListener() = default;
+    // In a turn of the host. May call the stack, but must not destroy the host.
+    virtual void on_event(stack::Event& event) = 0;  // What is in it may be taken.
+    // An issue of the node began, lasts, or has ended; it is in the log already. As on_event().
+    virtual void on_health(const telemetry::HealthNews& /*news*/) {}
+    // Host::addrs() may have changed. As on_event().
+    virtual void on_moved() {}
+};
+
+class Host {
+public:
+    static constexpr std::size_t kSocketsMax = 8;
+    static constexpr base::Duration kTimerSlack = base::Duration(std::chrono::milliseconds(2));
+    static constexpr int kRoundsMax = 16;  // Of writing and reporting in one turn; then others get their turn.
+    static constexpr std::size_t kRoundEventsMax = 1024;  // Reported in one round.
+    static constexpr base::Duration kLagShown = base::Duration(std::chrono::minutes(1));
+
+    // Binds and starts the stack. `runtime` and `listener` outlive the host.
+    static base::Result<std::unique_ptr<Host>> start(Runtime& runtime, const HostConfig& config,
+                                                     const base::SecretKey& key, HostListener& listener);
+    ~Host();
+    Host(const Host&) = delete;
+    Host& operator=(const Host&) = delete;
+
+    [[nodiscard]] stack::Stack& stack() { return *stack_; }
+    [[nodiscard]] const stack::Stack& stack() const { return *stack_; }
+    void touch();
+    // As stack().leave(), and no port is forwarded any more. Left follows.
+    void leave();
+
+    [[nodiscard]] Runtime& runtime() { return runtime_; }
+    [[nodiscard]] base::TimePoint now() const { return runtime_.now(); }
+    // What others are told (announced_addrs.hpp), best first.
+    [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
+    // Of a mesh node: its budgets, and what it used when that was last measured. Its digest may say an older load.
+    [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
+    // Where the sockets are bound: HostConfig::former of the next incarnation.
+    [[nodiscard]] std::vector<base::SocketAddr> bound() const;
+    // Counters of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
+    // Without those of the stack.
+    [[nodiscard]] std::vector<stack::NamedCounter> own_counters() const;
+    [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
+    [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
+    // What is wrong with this node: raised and cleared by whoever at the edge can tell, at any time on the loop's
+    // thread. The host logs what begins and ends, and tells its listener.
+    [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
+    [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
+    // Only a node of a mesh may give it rules.
+    [[nodiscard]] Forwarder& forwarder() { return *forwarder_; }
+    [[nodiscard]] EventDesk& events() const { return *events_; }  // Likewise.
+    [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
+    // Whether a router forwards a port to this node; asked for where peers see it behind a NAT.
+    [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
+    [[nodiscard]] std::string port_mapping_why_not() const;
+    // Faults on purpose (faults/node_faults.hpp), in faults/host_faults.cpp.
+    void begin_fault(PacketFaults::Id id, const PacketRule& rule);
+    void end_fault(PacketFaults::Id id);
+    [[nodiscard]] const PacketFaultCounters& fault_counters() const { return fault_counters_; }
+    // All sockets get other ports, or none does. To connections that is a NAT that has made a new mapping; to others
+    // the new ports are announced.
+    base::Status shift_ports();
+    [[nodiscard]] bool serves_relay() const { return relays_->serves(); }
+    void set_relay_fault(RelayFault fault) { relays_->set_fault(fault); }
+    // Whether it is in its mesh.
+    [[nodiscard]] stack::JoinState join_state() const { return mesh_health_.join_state(*stack_); }
+
+private:
+    struct Socket {
+        std::unique_ptr<UdpSocket> udp;
+        WatchId watch{};
+    };
+
+    Host(Runtime& runtime, const HostConfig& config, HostListener& listener);
+    base::Status create_endpoint(const HostConfig& config, const base::SecretKey& key);
+    base::Status watch_sockets(telemetry::Steps* boot);
+    void begin(telemetry::Steps* boot);
+    void open_event_logs();
+    base::Status open_sockets(const HostConfig& config);
+    base::Status open_default_sockets(const HostConfig& config);
+    // At its former port, if it has one and `addr` leaves the port open.
+    base::Status open_socket(const base::SocketAddr& addr, const HostConfig& config);
+    base::Status bind_socket(const base::SocketAddr& addr);
+    enum class SocketRole : std::uint8_t { own, side };
+    void on_readable(UdpSocket& socket, SocketRole role);
+    void turn();
+    void finish_turn();
+    std::optional<stack::Event> next_event();
+    bool report_events();
+    bool report_health();
+    void arm();
+    void take(const quic::ReceivedDatagram& datagram);
+    void sample_load();
+    void judge_lag();
+    void send(const quic::Transmit& batch);
+    void transmit(quic::Transmit batch);
+    Socket* socket_for(const quic::Transmit& batch);
+    void open_side_sockets();
+    void await_writable(Socket& socket);
+    void find_addrs();
+    [[nodiscard]] std::vector<base::SocketAddr> relay_addrs() const;
+    void on_addrs_changed();
+    void announce();
+    void map_port();
+
+    Runtime& runtime_;
+    LoopShare::Ref share_;
+    HostListener& listener_;
+    NodeTelemetry* telemetry_;
+    std::optional<wire::Load> load_;  // Of a mesh node.
+    base::Duration load_interval_{};
+    telemetry::Ledger ledger_;
+    LeakWatch leak_watch_;
+    telemetry::HealthBoard health_;  // Its news make a turn.
+    stack::MeshHealth mesh_health_;
+    SendHealth send_health_;
+    base::Rng rng_;
+    std::vector<Socket> sockets_;
+    SideSockets side_sockets_;
+    std::vector<base::SocketAddr> advertise_;
+    std::vector<base::SocketAddr> announced_;
+    std::vector<base::SocketAddr> sources_;  // announced_addrs.hpp
+    std::unique_ptr<stack::Stack> stack_;
+    std::unique_ptr<NodeRelays> relays_;
+    std::unique_ptr<Forwarder> forwarder_;
+    std::unique_ptr<EventDesk> events_;
+    std::deque<stack::Event> early_events_;  // From before the event logs were open.
+    PacketFaultCounters fault_counters_;
+    std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
+    std::unique_ptr<PortMapping> port_mapping_;
+    bool is_leaving_ = false;
+    bool owes_left_ = false;  // The stack has said Left, and the listener has not heard it.
+    std::unique_ptr<InterfaceWatch> interfaces_;
+    base::TimePoint load_due_{};
+    std::optional<TaskId> turn_task_;
+    std::optional<TaskId> finish_task_;
+    std::optional<TaskId> timer_;
+    base::TimePoint timer_when_{};
+    bool in_turn_ = false;
+    std::uint64_t turns_ = 0;
+    std::uint64_t unroutable_ = 0;
+    std::uint64_t relayed_sources_ = 0;      // Datagrams from an address that stands for a relayed peer here.
+    std::optional<base::TimePoint> lagged_;  // When the slow turn ended of which the health board tells.
+    bool is_overloaded_ = false;
+};
+
+}  // namespace grapevine::io

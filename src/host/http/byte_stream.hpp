@@ -1,0 +1,56 @@
+#pragma once
+
+// A byte stream over a connected, non-blocking socket; tls_stream.hpp adds TLS. No call blocks. Each returns what it
+// waits for, so that the owner's event loop decides when to call again.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "host/http/certificate_validity.hpp"
+
+namespace grapevine::io {
+
+struct StreamStep {
+    enum class State : std::uint8_t {
+        done,        // `bytes` were moved, more than zero (a handshake: it is over).
+        want_read,   // Again when the socket is readable.
+        want_write,  // Again when the socket is writable.
+        closed,      // The peer ended the stream in good order.
+        failed,      // `error` says why; nothing more can be done.
+    };
+    State state = State::failed;
+    std::size_t bytes = 0;
+    std::string error;
+};
+
+class ByteStream {
+public:
+    virtual ~ByteStream() = default;
+    virtual StreamStep handshake() = 0;
+    virtual StreamStep read(std::span<std::uint8_t> out) = 0;
+    // After want_write the same data must be offered again. `more` follows at once: packets may be merged.
+    enum class More : std::uint8_t { no, yes };
+    virtual StreamStep write(std::string_view data, More more) = 0;
+    // Says goodbye as far as that needs no waiting. The socket stays the owner's.
+    virtual void close() = 0;
+    // Of the certificate that a server has shown in the handshake.
+    [[nodiscard]] virtual std::optional<CertificateValidity> certificate() const { return std::nullopt; }
+};
+
+class PlainStream : public ByteStream {
+public:
+    explicit PlainStream(int fd) : fd_(fd) {}
+    StreamStep handshake() override;
+    StreamStep read(std::span<std::uint8_t> out) override;
+    StreamStep write(std::string_view data, More more) override;
+    void close() override {}
+
+private:
+    int fd_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,226 @@
+#include "host/http/client_stream.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include "platform/net/interfaces.hpp"
+#include "platform/net/sockaddr.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+// EINPROGRESS while it is not decided.
+int connect_result(int fd) {
+    int error = 0;
+    socklen_t length = sizeof error;
+    ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
+    if (error != 0) return error;
+    sockaddr_storage peer{};
+    length = sizeof peer;
+    if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &length) == 0) return 0;
+    return errno == ENOTCONN ? EINPROGRESS : errno;
+}
+
+}  // namespace
+
+ClientStream::ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener)
+    : runtime_(runtime),
+      server_(std::move(server)),
+      options_(std::move(options)),
+      listener_(std::move(listener)),
+      resolver_(runtime, options_.resolver) {}
+
+std::unique_ptr<ClientStream> ClientStream::to_same_server(Listener listener) const {
+    return std::make_unique<ClientStream>(runtime_, server_, options_, std::move(listener));
+}
+
+void ClientStream::open(base::TimePoint deadline, std::optional<Proxy> proxy) {
+    close();
+    deadline_ = deadline;
+    proxy_ = std::move(proxy);
+    state_ = State::resolving;
+    resolver_.lookup(proxy_ ? proxy_->host : server_.host, proxy_ ? proxy_->port : server_.port, deadline,
+                     [this](auto found) { on_addresses(std::move(found)); });
+}
+
+void ClientStream::close() {
+    resolver_.cancel();
+    if (state_ == State::open) stream_->close();
+    drop_socket();
+    state_ = State::closed;
+}
+
+void ClientStream::drop_socket() {
+    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    stream_.reset();
+    if (watch_) runtime_.unwatch(*std::exchange(watch_, std::nullopt));
+    fd_.reset();
+}
+
+void ClientStream::fail(HttpFailure failure, std::string why) {
+    close();
+    const bool is_on_the_way = failure == HttpFailure::resolve || failure == HttpFailure::connect;
+    if (proxy_ && is_on_the_way) why = proxy_->text() + ": " + why;
+    if (proxy_ && failure == HttpFailure::proxy) why = proxy_->text() + ' ' + why;
+    if (proxy_ && failure == HttpFailure::timeout) why += " through " + proxy_->text();
+    const auto failed = listener_.failed;  // It may destroy this stream.
+    failed({failure, std::move(why)});
+}
+
+void ClientStream::on_addresses(base::Result<std::vector<base::SocketAddr>> addresses) {
+    if (!addresses) return fail(HttpFailure::resolve, addresses.error().message);
+    addresses_ = std::move(*addresses);
+    next_address_ = 0;
+    error_ = {};
+    was_taken_ = false;
+    try_next_address();
+}
+
+void ClientStream::try_next_address() {
+    drop_socket();
+    while (next_address_ < addresses_.size()) {
+        state_ = State::connecting;
+        std::string why = dial(addresses_[next_address_++]);
+        if (why.empty()) return start_timer();
+        note(HttpFailure::connect, std::move(why));
+        drop_socket();
+    }
+    fail(error_.failure, error_.message);
+}
+
+// That nobody listens at the next address says less than that the one before does not end a handshake.
+void ClientStream::note(HttpFailure failure, std::string why) {
+    const bool is_taken = state_ != State::connecting;
+    if (was_taken_ && !is_taken) return;
+    was_taken_ = is_taken;
+    error_ = {failure, std::move(why)};
+}
+
+// Empty, or why this address will not do.
+std::string ClientStream::dial(const base::SocketAddr& address) {
+    if (options_.refuses && !proxy_)
+        if (std::string why = options_.refuses(address); !why.empty()) return why;
+    const NativeAddr native = to_native(address);
+    const int fd = ::socket(native.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    fd_ = options_.counted_as ? Fd(fd, *options_.counted_as) : Fd(fd);
+    if (!fd_.valid()) return errno_text(errno);
+    const int on = 1;
+    ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (has_small_segments_) ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_MAXSEG, &kSmallSegment, sizeof kSmallSegment);
+    if (::connect(fd_.get(), native.get(), native.length) != 0 && errno != EINPROGRESS) return errno_text(errno);
+    const auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
+    if (!watch) return watch.error().message;
+    watch_ = *watch;
+    await_writable();
+    return {};
+}
+
+void ClientStream::start_timer() {
+    const auto shares = static_cast<std::int64_t>(addresses_.size() - next_address_ + 1);
+    base::Duration share = std::max((deadline_ - runtime_.now()) / shares, base::Duration(0));
+    if (state_ == State::connecting) share = std::min(share, options_.connect_within);
+    if (timer_) runtime_.cancel(*timer_);
+    timer_ = runtime_.at(runtime_.now() + share, std::chrono::milliseconds(10), [this] {
+        timer_.reset();
+        note(HttpFailure::timeout,
+             state_ == State::handshaking ? "no end of the TLS handshake" : "no answer to the connection");
+        try_next_address();
+    });
+}
+
+bool ClientStream::is_orphaned() const {
+    sockaddr_storage own{};
+    socklen_t length = sizeof own;
+    if (!fd_.valid() || ::getsockname(fd_.get(), reinterpret_cast<sockaddr*>(&own), &length) != 0) return false;
+    const auto addr = from_native(reinterpret_cast<const sockaddr&>(own));
+    return addr && !addr->is_unspecified() && !is_on_this_machine(*addr);
+}
+
+void ClientStream::await_writable() {
+    runtime_.when_writable(*watch_, [this] { on_event(); });
+}
+
+void ClientStream::on_event() {
+    if (state_ == State::open) return listener_.ready();
+    if (state_ == State::connecting && !finish_connect()) return;
+    if (state_ == State::tunnelling && !make_tunnel()) return;
+    if (state_ == State::handshaking) shake_hands();
+}
+
+// False if this address is not connected, or not yet.
+bool ClientStream::finish_connect() {
+    const int error = connect_result(fd_.get());
+    if (error == EINPROGRESS) return false;
+    if (error != 0) {
+        note(HttpFailure::connect, errno_text(error));
+        try_next_address();
+        return false;
+    }
+    stream_ = std::make_unique<PlainStream>(fd_.get());
+    const bool tunnels = proxy_ && (server_.https || options_.plain_proxy == Options::PlainProxy::tunnel);
+    state_ = tunnels ? State::tunnelling : State::handshaking;
+    start_timer();
+    if (!tunnels) return begin_handshake();
+    to_proxy_ = connect_request(*proxy_, server_.host, server_.port);
+    from_proxy_.clear();
+    return true;
+}
+
+// False if there is no tunnel, or not yet.
+bool ClientStream::make_tunnel() {
+    StreamStep step{StreamStep::State::done, 0, {}};
+    while (!to_proxy_.empty() && step.state == StreamStep::State::done) {
+        step = stream_->write(to_proxy_, ByteStream::More::no);
+        to_proxy_.erase(0, step.bytes);
+    }
+    ConnectAnswer answer;
+    while (step.state == StreamStep::State::done && answer.state == ConnectAnswer::State::incomplete) {
+        std::array<std::uint8_t, 1024> room{};
+        step = stream_->read(room);
+        from_proxy_.append(base::as_text(base::ByteView(room).first(step.bytes)));
+        answer = read_connect_answer(*proxy_, from_proxy_);
+    }
+    if (answer.state == ConnectAnswer::State::open) return begin_handshake();
+    if (answer.state == ConnectAnswer::State::server_away)
+        fail(HttpFailure::connect, std::move(answer.why));
+    else if (answer.state == ConnectAnswer::State::refused)
+        fail(HttpFailure::proxy, std::move(answer.why));
+    else if (step.state == StreamStep::State::want_write)
+        await_writable();
+    else if (step.state != StreamStep::State::want_read)
+        fail(HttpFailure::proxy, "closes the connection without an answer");
+    return false;
+}
+
+bool ClientStream::begin_handshake() {
+    state_ = State::handshaking;
+    if (!server_.https) return true;
+    auto stream = open_tls_client(fd_.get(), server_.host, server_.tls);
+    if (!stream) {
+        fail(HttpFailure::tls, stream.error().message);
+        return false;
+    }
+    stream_ = std::move(*stream);
+    return true;
+}
+
+void ClientStream::shake_hands() {
+    StreamStep step = stream_->handshake();
+    if (step.state == StreamStep::State::want_read) return;
+    if (step.state == StreamStep::State::want_write) return await_writable();
+    if (step.state == StreamStep::State::closed) return fail(HttpFailure::closed, "closed during the TLS handshake");
+    if (step.state != StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
+    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    state_ = State::open;
+    const auto opened = listener_.opened;  // It may destroy this stream.
+    opened();
+}
+
+}  // namespace grapevine::io

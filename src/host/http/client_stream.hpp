@@ -1,0 +1,118 @@
+#pragma once
+
+// A byte stream to a server by name: looks up its addresses, tries them in turn, and does the TLS handshake if the
+// server has one. Each address gets its share of the time until the deadline.
+//
+// With a proxy it is the proxy that is looked up and connected, and asked for a tunnel to the server.
+//
+//   closed -> resolving -> connecting -> (tunnelling) -> handshaking -> open
+//
+// Any failure and close() lead back to closed.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "host/http/byte_stream.hpp"
+#include "host/http/http_client.hpp"
+#include "host/http/proxy.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/net/host_resolver.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::io {
+
+class ClientStream {
+public:
+    // Called in turns of the runtime, as the last thing that the stream does: each may close or destroy it.
+    struct Listener {
+        std::function<void()> opened;
+        std::function<void()> ready;                  // Something can be read, or what await_writable() asked for.
+        std::function<void(HttpError error)> failed;  // Before it was open; the stream is closed.
+    };
+    struct Options {
+        ResolverOptions resolver = {};
+        AddressFilter refuses = {};                      // Not asked about a proxy.
+        std::optional<telemetry::Kind> counted_as = {};  // Its descriptor, in the ledger.
+        // How long one address may leave the TCP connection unanswered, if that is less than its share.
+        base::Duration connect_within = base::Duration::max();
+        // What a proxy is asked for if the server has no TLS. With `forwarding` the stream ends at the proxy.
+        enum class PlainProxy : std::uint8_t { tunnel, forwarding };
+        PlainProxy plain_proxy = PlainProxy::tunnel;
+    };
+
+    ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener);
+    ~ClientStream() { close(); }
+    ClientStream(const ClientStream&) = delete;
+    ClientStream& operator=(const ClientStream&) = delete;
+
+    // Another stream with the same server and options, closed.
+    [[nodiscard]] std::unique_ptr<ClientStream> to_same_server(Listener listener) const;
+
+    void open(base::TimePoint deadline, std::optional<Proxy> proxy = std::nullopt);
+    // For later connections, after one was lost: the path may drop large packets without an ICMP error (RFC
+    // 2923 section 2.1), which Linux does not find out by default. It holds in both directions.
+    void use_small_segments() { has_small_segments_ = true; }
+    void close();
+    [[nodiscard]] bool is_open() const { return state_ == State::open; }
+    // The machine does not have the address any more from which it connects: nothing will come of it, and TCP would
+    // notice that in minutes.
+    [[nodiscard]] bool is_orphaned() const;
+    // The server's address, while it is open; not known behind a proxy.
+    [[nodiscard]] std::optional<base::SocketAddr> peer() const {
+        return is_open() && !proxy_ ? std::optional(addresses_[next_address_ - 1]) : std::nullopt;
+    }
+    // Of the last open().
+    [[nodiscard]] const std::optional<Proxy>& proxy() const { return proxy_; }
+
+    // Only while it is open.
+    StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
+    StreamStep write(std::string_view data, ByteStream::More more = ByteStream::More::no) {
+        return stream_->write(data, more);
+    }
+    void await_writable();
+    [[nodiscard]] std::optional<CertificateValidity> certificate() const { return stream_->certificate(); }
+
+private:
+    enum class State : std::uint8_t { closed, resolving, connecting, tunnelling, handshaking, open };
+    static constexpr int kSmallSegment = 1024;  // Bytes; as RFC 4821 section 7.2 suggests.
+
+    void on_addresses(base::Result<std::vector<base::SocketAddr>> addresses);
+    void try_next_address();
+    void note(HttpFailure failure, std::string why);
+    std::string dial(const base::SocketAddr& address);
+    void start_timer();
+    void drop_socket();
+    void on_event();
+    [[nodiscard]] bool finish_connect();
+    [[nodiscard]] bool make_tunnel();
+    [[nodiscard]] bool begin_handshake();
+    void shake_hands();
+    void fail(HttpFailure failure, std::string why);
+
+    Runtime& runtime_;
+    const HttpServer server_;
+    const Options options_;
+    const Listener listener_;
+    Resolver resolver_;
+    State state_ = State::closed;
+    base::TimePoint deadline_;
+    std::optional<Proxy> proxy_;
+    bool has_small_segments_ = false;
+    std::string to_proxy_, from_proxy_;  // While tunnelling: what is left of the request, and the answer so far.
+    std::vector<base::SocketAddr> addresses_;
+    std::size_t next_address_ = 0;
+    HttpError error_;              // Of the address that got furthest, the last one of these.
+    bool was_taken_ = false;       // An address took the connection.
+    std::optional<TaskId> timer_;  // The end of this address's share.
+    Fd fd_;
+    std::optional<WatchId> watch_;
+    std::unique_ptr<ByteStream> stream_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,69 @@
+#pragma once
+
+// The certificate of a server that runs for longer than the certificate is valid.
+//
+// Rules
+//  1. The files are looked at every kLookEvery, and by refresh(). If they changed, new connections get the new
+//     certificate. If the new files are unusable, the former certificate stays, and the log says why.
+//  2. A certificate that is near its end or not valid is the health issue `certificate_expiring`. It is logged as the
+//     issues of a node are, and once more when the certificate expires.
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/result.hpp"
+#include "host/http/certificate_validity.hpp"
+#include "host/http/tls_stream.hpp"
+#include "platform/loop/runtime.hpp"
+#include "telemetry/health.hpp"
+
+namespace grapevine::io {
+
+class ServedCertificate {
+public:
+    static constexpr base::Duration kLookEvery = std::chrono::seconds(10);
+
+    // `runtime` outlives it. `changed` is called when identity() or problem() has changed, not during load().
+    // Errors: as load_tls_identity().
+    static base::Result<std::unique_ptr<ServedCertificate>> load(Runtime& runtime, std::string certificate_file,
+                                                                 std::string key_file, std::function<void()> changed);
+    ~ServedCertificate() { runtime_.cancel(timer_); }
+    ServedCertificate(const ServedCertificate&) = delete;
+    ServedCertificate& operator=(const ServedCertificate&) = delete;
+
+    // Looks at the files and the clock now.
+    void refresh();
+
+    [[nodiscard]] const TlsIdentity& identity() const { return identity_; }
+    [[nodiscard]] const CertificateValidity& validity() const { return validity_; }
+    // What is wrong with the certificate; empty if all is well.
+    [[nodiscard]] const std::string& problem() const { return problem_; }
+    // Whether clients refuse it because of its dates.
+    [[nodiscard]] bool is_invalid() const;
+
+private:
+    // Differs after a file was written or replaced, or got other permissions.
+    using Stamp = std::array<std::int64_t, 6>;
+
+    ServedCertificate(Runtime& runtime, std::string certificate_file, std::string key_file);
+    [[nodiscard]] Stamp stamp() const;
+    base::Status read();
+    bool reload();
+    bool judge();
+    void look_later();
+
+    Runtime& runtime_;
+    const std::string certificate_file_, key_file_;
+    std::function<void()> changed_;
+    Stamp stamp_{};
+    TlsIdentity identity_;
+    CertificateValidity validity_;
+    std::string problem_;
+    telemetry::HealthBoard health_;
+    TaskId timer_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,171 @@
+#include "host/http/tls_server_stream.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <gnutls/gnutls.h>
+#include <sys/socket.h>
+
+#include "base/assert.hpp"
+
+namespace grapevine::io {
+
+using State = StreamStep::State;
+
+struct TlsServerStream::Hooks {
+    static TlsServerStream& self(gnutls_transport_ptr_t stream) { return *static_cast<TlsServerStream*>(stream); }
+
+    static ssize_t pull(gnutls_transport_ptr_t stream, void* out, std::size_t size) {
+        TlsServerStream& it = self(stream);
+        if (it.shaking_hands_) return ::recv(it.fd_, out, size, 0);
+        const std::size_t taken = std::min(size, it.arrived_.size());
+        if (taken == 0) {
+            gnutls_transport_set_errno(it.session_, EAGAIN);
+            return -1;
+        }
+        std::memcpy(out, it.arrived_.data(), taken);
+        it.arrived_ = it.arrived_.subspan(taken);
+        return static_cast<ssize_t>(taken);
+    }
+    static int pull_timeout(gnutls_transport_ptr_t /*stream*/, unsigned /*ms*/) { return 1; }
+
+    // Takes everything: the callers write it to the socket.
+    static ssize_t push(gnutls_transport_ptr_t stream, const giovec_t* pieces, int count) {
+        base::Bytes& unsent = self(stream).unsent_;
+        const std::size_t before = unsent.size();
+        for (const giovec_t& piece : std::span(pieces, static_cast<std::size_t>(count))) {
+            const auto* const begin = static_cast<const std::uint8_t*>(piece.iov_base);
+            unsent.insert(unsent.end(), begin, begin + piece.iov_len);
+        }
+        return static_cast<ssize_t>(unsent.size() - before);
+    }
+};
+
+TlsServerStream::TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare)
+    : fd_(fd), identity_(identity), session_(open_tls_session(GNUTLS_SERVER, identity)), spare_(spare) {
+    gnutls_transport_set_ptr(session_, this);
+    gnutls_transport_set_pull_function(session_, &Hooks::pull);
+    gnutls_transport_set_pull_timeout_function(session_, &Hooks::pull_timeout);
+    gnutls_transport_set_vec_push_function(session_, &Hooks::push);
+}
+
+TlsServerStream::~TlsServerStream() {
+    gnutls_deinit(session_);
+}
+
+StreamStep TlsServerStream::handshake() {
+    const int result = gnutls_handshake(session_);
+    if (flush() == State::failed) return {State::failed, 0, "TLS: the socket is broken"};
+    if (result == 0) {
+        shaking_hands_ = false;
+        return {State::done, 0, {}};
+    }
+    return gnutls_error_is_fatal(result) != 0 ? failure(result) : StreamStep{State::want_read, 0, {}};
+}
+
+bool TlsServerStream::was_certificate_refused() const {
+    const gnutls_alert_description_t alert = gnutls_alert_get(session_);
+    return (alert >= GNUTLS_A_BAD_CERTIFICATE && alert <= GNUTLS_A_CERTIFICATE_UNKNOWN) || alert == GNUTLS_A_UNKNOWN_CA;
+}
+
+StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {
+    GRAPEVINE_ASSERT(out.size() >= 2 * kRecordBytes, "room for a record that had begun, and for more");
+    const ssize_t got = ::recv(fd_, sealed.data(), std::min(sealed.size(), out.size() - kRecordBytes), 0);
+    if (got == 0) return {State::closed, 0, {}};
+    if (got < 0) return {errno == EAGAIN || errno == EINTR ? State::want_read : State::failed, 0, {}};
+    arrived_ = sealed.first(static_cast<std::size_t>(got));
+    StreamStep step{State::done, 0, {}};
+    while (step.state == State::done) {
+        const std::size_t left = arrived_.size();
+        const ssize_t result = gnutls_record_recv(session_, out.data() + step.bytes, out.size() - step.bytes);
+        if (result > 0)
+            step.bytes += static_cast<std::size_t>(result);
+        else if (result == 0)
+            step.state = State::closed;
+        else if (gnutls_error_is_fatal(static_cast<int>(result)) != 0)
+            step = {State::failed, step.bytes, failure(static_cast<int>(result)).error};
+        else if (arrived_.empty() || arrived_.size() == left)  // Else it was a message of TLS itself.
+            break;
+    }
+    arrived_ = {};
+    if (flush() == State::failed) step.state = State::failed;
+    return step;
+}
+
+// What GnuTLS is given becomes one record.
+bool TlsServerStream::encrypt(base::ByteView data) {
+    while (!data.empty()) {
+        const ssize_t taken = gnutls_record_send(session_, data.data(), data.size());
+        if (taken <= 0) return false;
+        data = data.subspan(static_cast<std::size_t>(taken));
+    }
+    return true;
+}
+
+StreamStep TlsServerStream::write(std::span<const base::ByteView> pieces) {
+    if (has_unsent()) return {State::want_write, 0, {}};
+    std::swap(unsent_, spare_);
+    std::array<std::uint8_t, kRecordBytes> small;
+    std::size_t filled = 0, bytes = 0;
+    bool well = true;
+    const auto finish_record = [&] { well = well && encrypt(base::ByteView(small).first(std::exchange(filled, 0))); };
+    for (base::ByteView piece : pieces) {
+        piece = piece.first(std::min(piece.size(), kWriteBytes - bytes));
+        bytes += piece.size();
+        while (!piece.empty() && well) {
+            const std::size_t part = std::min(piece.size(), kRecordBytes - filled);
+            if (part == kRecordBytes) {
+                well = encrypt(piece.first(part));
+            } else {
+                std::memcpy(small.data() + filled, piece.data(), part);
+                filled += part;
+            }
+            piece = piece.subspan(part);
+            if (filled == kRecordBytes) finish_record();
+        }
+    }
+    finish_record();
+    const State state = send_unsent();
+    if (!has_unsent()) std::swap(unsent_, spare_);
+    if (!well || state == State::failed) return {State::failed, 0, "TLS: cannot write"};
+    return {State::done, bytes, {}};
+}
+
+State TlsServerStream::flush() {
+    const State state = send_unsent();
+    if (!has_unsent()) base::release(unsent_);
+    return state;
+}
+
+State TlsServerStream::send_unsent() {
+    std::size_t sent = 0;
+    while (sent < unsent_.size()) {
+        const ssize_t result = ::send(fd_, unsent_.data() + sent, unsent_.size() - sent, MSG_NOSIGNAL);
+        if (result < 0 && errno == EINTR) continue;
+        if (result < 0 && errno != EAGAIN) return State::failed;
+        if (result < 0) break;
+        sent += static_cast<std::size_t>(result);
+    }
+    if (sent == unsent_.size()) {
+        unsent_.clear();
+        return State::done;
+    }
+    unsent_ = base::Bytes(unsent_.begin() + static_cast<std::ptrdiff_t>(sent), unsent_.end());
+    return State::want_write;
+}
+
+StreamStep TlsServerStream::failure(int error) {
+    gnutls_alert_send_appropriate(session_, error);  // The peer is told what it did wrong.
+    flush();
+    return {State::failed, 0, std::string("TLS: ") + gnutls_strerror(error)};
+}
+
+void TlsServerStream::close() {
+    gnutls_bye(session_, GNUTLS_SHUT_WR);
+    flush();
+}
+
+}  // namespace grapevine::io

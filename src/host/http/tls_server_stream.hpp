@@ -1,0 +1,64 @@
+#pragma once
+
+// Server-side TLS for many busy connections, such as those of a relay.
+//
+// Rules
+//  1. One system call reads or writes many records. The buffers for that are shared, so an idle connection costs only
+//     the 10 KB of GnuTLS.
+//  2. Bytes that write() accepted count as sent. If the socket did not take them all, has_unsent() is true until
+//     flush() has written the rest, which is at most kWriteBytes plus the overhead of TLS.
+//  3. The owner calls read() or write() once each time the socket is ready. Only an incomplete record stays buffered
+//     here.
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <type_traits>
+
+#include "base/bytes.hpp"
+#include "host/http/byte_stream.hpp"
+#include "host/http/tls_stream.hpp"
+
+namespace grapevine::io {
+
+class TlsServerStream {
+public:
+    static constexpr std::size_t kRecordBytes = 16U * 1024U;  // RFC 8446, section 5.1.
+    static constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
+
+    // `fd` and `spare` outlive the stream. `spare` is memory for what is written; all streams of a thread may share it.
+    TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare);
+    ~TlsServerStream();
+    TlsServerStream(const TlsServerStream&) = delete;
+    TlsServerStream& operator=(const TlsServerStream&) = delete;
+
+    StreamStep handshake();
+    // Reads the socket once, into `sealed`, and decrypts that into `out`, which is at least 2 * kRecordBytes long.
+    // `bytes` may be more than zero in every state.
+    StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
+    // Takes at most kWriteBytes from the beginning of `pieces`; nothing while has_unsent().
+    StreamStep write(std::span<const base::ByteView> pieces);
+    [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
+    // Whether the client has ended the handshake because of our certificate.
+    [[nodiscard]] bool was_certificate_refused() const;
+    // done, want_write or failed.
+    StreamStep::State flush();
+    // Says goodbye as far as that needs no waiting. The socket stays the owner's.
+    void close();
+
+private:
+    struct Hooks;  // Called by GnuTLS.
+    StreamStep failure(int error);
+    bool encrypt(base::ByteView data);
+    StreamStep::State send_unsent();
+
+    const int fd_;
+    const TlsIdentity identity_;
+    gnutls_session_int* session_ = nullptr;
+    base::Bytes& spare_;
+    base::Bytes unsent_;      // Records.
+    base::ByteView arrived_;  // What GnuTLS has not taken yet; only during read().
+    bool shaking_hands_ = true;
+};
+
+}  // namespace grapevine::io

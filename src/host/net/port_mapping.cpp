@@ -1,0 +1,254 @@
+#include "host/net/port_mapping.hpp"
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <utility>
+#include <variant>
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include "base/blake3.hpp"
+#include "platform/net/gateway.hpp"
+#include "platform/net/sockaddr.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+constexpr base::Duration kSlackMax = std::chrono::seconds(30);
+
+base::SocketAddr search_group() {
+    return base::SocketAddr::v4(239, 255, 255, 250, 1900);
+}
+
+base::SocketAddr with_port(const wire::Ipv4& ip, std::uint16_t port) {
+    return base::SocketAddr::v4(ip[0], ip[1], ip[2], ip[3], port);
+}
+
+bool has_ip(const base::SocketAddr& addr, const wire::Ipv4& ip) {
+    return addr.family == base::IpFamily::v4 && std::equal(ip.begin(), ip.end(), addr.ip.begin());
+}
+
+// The same after a restart of the node, and not to be guessed by other hosts: derived from the secret that each machine
+// has (machine-id(5)), or random where there is none.
+wire::MappingNonce mapping_nonce(std::uint16_t local_port) {
+    std::ifstream file("/etc/machine-id");
+    std::string machine;
+    wire::MappingNonce nonce;
+    if (std::getline(file, machine) && !machine.empty()) {
+        const std::string secret = machine + " " + std::to_string(local_port);
+        base::blake3_derive_key_xof("grapevine 2026-12 nonce of a port mapping", base::as_bytes(secret), nonce);
+    } else {
+        fill_random(nonce.data(), nonce.size());
+    }
+    return nonce;
+}
+
+}  // namespace
+
+bool can_be_mapped(const base::SocketAddr& bound) {
+    if (bound.family != base::IpFamily::v4 || bound.is_loopback()) return false;
+    if (bound.is_unspecified()) return true;
+    const auto gateway = default_gateway();
+    return gateway && has_ip(bound, gateway->self);
+}
+
+PortMapping::PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
+                         const paths::PortMapperConfig& config)
+    : runtime_(runtime),
+      changed_(std::move(changed)),
+      rng_(seeded_rng()),
+      mapper_(local_port, mapping_nonce(local_port), config, rng_) {
+    network_changed();
+}
+
+PortMapping::~PortMapping() {
+    if (mapper_.wants_announcements()) end();
+    runtime_.cancel(giving_up_);
+    runtime_.cancel(settling_);
+    runtime_.cancel(timer_);
+    close_socket();
+    close_announcements();
+}
+
+void PortMapping::network_changed() {
+    if (has_ended_) return;
+    step([this](auto& out) { mapper_.on_network_change(runtime_.now(), out); });
+}
+
+void PortMapping::end() {
+    if (std::exchange(has_ended_, true)) return;
+    step([this](auto& out) { mapper_.end(out); });
+    mapped_.reset();
+    if (!is_ending()) return;
+    giving_up_ = runtime_.at(runtime_.now() + kEndMax, {}, [this] {
+        step([this](auto&) {
+            client_.reset();
+            calls_.clear();
+            has_changed_ = true;
+        });
+    });
+}
+
+// Effects may cause others, which come after them.
+template <typename Input>
+void PortMapping::step(Input input) {
+    paths::PortMapperEffects effects;
+    input(effects);
+    for (std::size_t i = 0; i < effects.size(); ++i) {
+        const paths::PortMapperEffect effect = std::move(effects[i]);
+        std::visit([&](const auto& value) { carry_out(value, effects); }, effect);
+    }
+    if (!std::exchange(is_settling_, true)) settling_ = runtime_.defer([this] { settle(); });
+}
+
+void PortMapping::carry_out(const paths::FindGateway&, paths::PortMapperEffects& more) {
+    const auto gateway = default_gateway();
+    if (gateway != gateway_) {
+        close_socket();
+        close_announcements();
+    }
+    gateway_ = gateway;
+    mapper_.on_gateway(gateway_, runtime_.now(), more);
+}
+
+void PortMapping::carry_out(const paths::AskRouter& effect, paths::PortMapperEffects&) {
+    send(with_port(gateway_->router, wire::kRouterPort), effect.datagram);
+}
+
+void PortMapping::carry_out(const paths::SearchRouter& effect, paths::PortMapperEffects&) {
+    client_.reset();  // With what is left of another search.
+    calls_.clear();
+    send(search_group(), base::as_bytes(effect.text));
+}
+
+void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEffects&) {
+    if (!client_ || client_->server().port != effect.port) {
+        client_ =
+            std::make_unique<HttpClient>(runtime_, HttpServer{false, paths::text(gateway_->router), effect.port, {}});
+        client_->set_proxy(std::nullopt);  // The router is next door.
+        calls_.clear();
+    }
+    HttpRequest request;
+    request.path = effect.path;
+    request.timeout = paths::kCallTimeout;
+    request.answer_bytes_max = wire::kUpnpDocumentMax;
+    if (!effect.action.empty()) {
+        request.method = "POST";
+        request.headers = {{"Content-Type", "text/xml; charset=\"utf-8\""}, {"SOAPAction", effect.action}};
+    }
+    request.body = calls_.emplace_back(effect.body);
+    client_->request(std::move(request), [this](HttpResult result) {
+        calls_.pop_front();
+        has_changed_ = has_changed_ || has_ended_;
+        paths::RouterReply reply;
+        if (result) reply = {result->status, std::move(result->body)};
+        step([&](auto& out) { mapper_.on_reply(reply, runtime_.now(), out); });
+    });
+}
+
+void PortMapping::carry_out(const paths::MappingChanged&, paths::PortMapperEffects&) {
+    has_changed_ = true;
+}
+
+void PortMapping::send(const base::SocketAddr& to, base::ByteView datagram) {
+    if (!socket_) {
+        auto socket = UdpSocket::bind(with_port(gateway_->self, 0));
+        if (!socket) return;  // The address is gone. There will be no answer, and the network has changed.
+        const auto watch = runtime_.watch((*socket)->fd(), [this] { receive(); });
+        if (!watch) return;
+        socket_ = *std::move(socket);
+        socket_watch_ = *watch;
+    }
+    quic::Transmit transmit;
+    transmit.remote = to;
+    transmit.payload = datagram;
+    transmit.segment_bytes = datagram.size();
+    socket_->send(transmit);
+}
+
+void PortMapping::receive() {
+    bool is_closed = false;
+    socket_->receive(
+        runtime_.scratch(UdpSocket::kScratchBytes),
+        [this](const quic::ReceivedDatagram& got) { on_datagram(got.remote, got.payload); },
+        [&](const base::SocketAddr& remote, quic::Unreachable) { is_closed |= remote.port == wire::kRouterPort; });
+    if (is_closed) step([this](auto& out) { mapper_.on_port_unreachable(runtime_.now(), out); });
+}
+
+// Only from the gateway: others on this network have no say.
+void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datagram) {
+    if (!gateway_ || !has_ip(from, gateway_->router)) return;
+    step([&](auto& out) {
+        if (from.port == wire::kRouterPort)
+            mapper_.on_router_answer(datagram, runtime_.now(), out);
+        else
+            mapper_.on_search_answer(base::as_text(datagram), runtime_.now(), out);
+    });
+}
+
+// Several nodes of a machine share the port. Without it, a restart of the router is noticed at the next renewal.
+void PortMapping::listen() {
+    Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), telemetry::Kind::socket);
+    const int yes = 1;
+    ip_mreq group{};
+    group.imr_multiaddr.s_addr = htonl(INADDR_ALLHOSTS_GROUP);
+    std::copy(gateway_->self.begin(), gateway_->self.end(), reinterpret_cast<std::uint8_t*>(&group.imr_interface));
+    const NativeAddr local = to_native(base::SocketAddr::v4(224, 0, 0, 1, wire::kAnnouncementPort));
+    if (!socket.valid() || ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+        ::bind(socket.get(), local.get(), local.length) != 0 ||
+        ::setsockopt(socket.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &group, sizeof group) != 0)
+        return;
+    const auto watch = runtime_.watch(socket.get(), [this] { hear(); });
+    if (!watch) return;
+    announcements_ = std::move(socket);
+    announcements_watch_ = *watch;
+}
+
+void PortMapping::hear() {
+    std::array<std::uint8_t, wire::kRouterAnswerMax + 1> datagram;
+    sockaddr_storage from{};
+    socklen_t length = sizeof from;
+    const ssize_t size = ::recvfrom(announcements_.get(), datagram.data(), datagram.size(), 0,
+                                    reinterpret_cast<sockaddr*>(&from), &length);
+    if (size < 0) return;
+    const auto remote = from_native(reinterpret_cast<const sockaddr&>(from));
+    if (!remote || !gateway_ || !has_ip(*remote, gateway_->router)) return;
+    step([&](auto&) { mapper_.on_announcement({datagram.data(), static_cast<std::size_t>(size)}, runtime_.now()); });
+}
+
+void PortMapping::settle() {
+    is_settling_ = false;
+    if (!mapper_.is_asking()) close_socket();
+    if (!mapper_.is_asking() && calls_.empty()) client_.reset();
+    if (!mapper_.wants_announcements()) close_announcements();
+    if (mapper_.wants_announcements() && !announcements_.valid()) listen();
+    runtime_.cancel(timer_);
+    if (const auto deadline = mapper_.next_deadline()) {
+        const base::Duration slack = std::clamp((*deadline - runtime_.now()) / 16, base::Duration(0), kSlackMax);
+        timer_ = runtime_.at(*deadline, slack,
+                             [this] { step([this](auto& out) { mapper_.on_deadline(runtime_.now(), out); }); });
+    }
+    mapped_.reset();
+    if (const auto& mapping = mapper_.mapping())
+        mapped_ = PortMapped{mapping->external, mapping->until, paths::name(mapping->protocol)};
+    if (!std::exchange(has_changed_, false)) return;
+    const std::function<void()> changed = changed_;  // It may destroy this object.
+    changed();
+}
+
+void PortMapping::close_socket() {
+    if (!socket_) return;
+    runtime_.unwatch(socket_watch_);
+    socket_.reset();
+}
+
+void PortMapping::close_announcements() {
+    if (!announcements_.valid()) return;
+    runtime_.unwatch(announcements_watch_);
+    announcements_.reset();
+}
+
+}  // namespace grapevine::io

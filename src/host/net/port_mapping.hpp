@@ -1,0 +1,99 @@
+#pragma once
+
+// Asks the home router to forward a node's UDP port, by running net/paths/port_mapper.hpp on real sockets.
+//
+// UPnP uses this loop's HTTP client. libminiupnpc would need a thread, because its functions block for seconds, and it
+// would fetch any URL that a device on the network names.
+//
+// Between requests it costs an hourly timer and no socket. A mapping by PCP or NAT-PMP keeps one socket, to hear when
+// the router restarts.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/rng.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "host/http/http_client.hpp"
+#include "net/paths/port_mapper.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/net/udp_socket.hpp"
+
+namespace grapevine::io {
+
+struct PortMapped {
+    base::SocketAddr external;
+    base::TimePoint until;
+    std::string_view protocol;  // "pcp", "nat-pmp", "upnp"
+};
+
+// Whether a router can forward to a socket that is bound to that address: to one of IPv4 that listens on all
+// interfaces, or on the one towards the router. For others there must be no PortMapping, least of all on loopback.
+bool can_be_mapped(const base::SocketAddr& bound);
+
+class PortMapping {
+public:
+    static constexpr base::Duration kEndMax = std::chrono::milliseconds(1400);  // As long as a node takes to leave.
+
+    // For the IPv4 socket of a node. `changed` is called on the loop, at the end of a turn, when the mapping comes,
+    // changes or goes; it may destroy this object.
+    PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
+                const paths::PortMapperConfig& config = {});
+    // Deletes the mapping, unless it is one by UPnP: that takes an answer, see end().
+    ~PortMapping();
+    PortMapping(const PortMapping&) = delete;
+    PortMapping& operator=(const PortMapping&) = delete;
+
+    [[nodiscard]] const std::optional<PortMapped>& mapped() const { return mapped_; }
+    // As text: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP", "refused: ..."; empty if it is mapped.
+    [[nodiscard]] std::string_view why_not() const { return mapper_.why_not(); }
+    // Asks anew, at once, unless it has ended.
+    void network_changed();
+    // Deletes the mapping, by any protocol. While that takes an answer, is_ending() is true, for kEndMax at most.
+    // `changed` is called when it no longer is.
+    void end();
+    [[nodiscard]] bool is_ending() const { return has_ended_ && !calls_.empty(); }
+
+private:
+    template <typename Input>
+    void step(Input input);
+    void carry_out(const paths::FindGateway& effect, paths::PortMapperEffects& more);
+    void carry_out(const paths::AskRouter& effect, paths::PortMapperEffects& more);
+    void carry_out(const paths::SearchRouter& effect, paths::PortMapperEffects& more);
+    void carry_out(const paths::CallRouter& effect, paths::PortMapperEffects& more);
+    void carry_out(const paths::MappingChanged& effect, paths::PortMapperEffects& more);
+    void send(const base::SocketAddr& to, base::ByteView datagram);
+    void receive();
+    void on_datagram(const base::SocketAddr& from, base::ByteView datagram);
+    void listen();
+    void hear();
+    // At the end of a turn: closes what is not needed any more, opens what is, sets the timer.
+    void settle();
+    void close_socket();
+    void close_announcements();
+
+    Runtime& runtime_;
+    std::function<void()> changed_;
+    base::Rng rng_;
+    paths::PortMapper mapper_;
+    std::optional<paths::Gateway> gateway_;
+    std::optional<PortMapped> mapped_;
+    std::unique_ptr<UdpSocket> socket_;  // While something is asked.
+    WatchId socket_watch_;
+    Fd announcements_;  // While it is mapped by PCP or NAT-PMP.
+    WatchId announcements_watch_;
+    std::deque<std::string> calls_;  // The bodies of those under way, which the client serves in order.
+    std::unique_ptr<HttpClient> client_;
+    TaskId timer_, settling_, giving_up_;
+    bool has_ended_ = false;
+    bool is_settling_ = false;
+    bool has_changed_ = false;
+};
+
+}  // namespace grapevine::io

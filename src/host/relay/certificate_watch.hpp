@@ -1,0 +1,47 @@
+#pragma once
+
+// Whether the certificate of a relay is near its end, as a client sees it.
+//
+// A connection may last for months, and shows the certificate of its first day. So before this class says that the
+// certificate is near its end, it opens another connection to see the present one. It looks again every kLookAgain
+// until the certificate is renewed. It has no timer: the link asks it after each ping.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "host/http/certificate_validity.hpp"
+#include "host/http/client_stream.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+class CertificateWatch {
+public:
+    static constexpr base::Duration kLookAgain = std::chrono::minutes(5);
+    static constexpr base::Duration kLookTimeout = std::chrono::seconds(10);
+
+    // `runtime` outlives it. `changed` is called after each look.
+    CertificateWatch(Runtime& runtime, std::function<void()> changed)
+        : runtime_(runtime), changed_(std::move(changed)) {}
+
+    // A handshake has just shown this certificate.
+    void on_seen(const std::optional<CertificateValidity>& validity);
+    // Looks at the server of `connection` again if that is due.
+    void check(const ClientStream& connection);
+    // CertificateValidity::problem() as of the last look.
+    [[nodiscard]] const std::string& problem() const { return problem_; }
+
+private:
+    void end_look(const std::optional<CertificateValidity>& validity);
+
+    Runtime& runtime_;
+    const std::function<void()> changed_;
+    std::optional<CertificateValidity> validity_;
+    base::WallTime seen_at_;
+    std::string problem_;
+    std::unique_ptr<ClientStream> look_;
+};
+
+}  // namespace grapevine::io

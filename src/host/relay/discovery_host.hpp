@@ -1,0 +1,55 @@
+#pragma once
+
+// The UDP sockets at which a relay tells clients their public address (QUIC address discovery; docs/relay.md). The
+// protocol and its limits for strangers are those of a quic::Endpoint (net/quic/connection_discovery.cpp).
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/rng.hpp"
+#include "base/socket_addr.hpp"
+#include "host/http/tls_stream.hpp"
+#include "net/quic/endpoint.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/net/udp_socket.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::io {
+
+class DiscoveryHost {
+public:
+    // `runtime` outlives it.
+    DiscoveryHost(Runtime& runtime, TlsIdentity identity);
+    ~DiscoveryHost();
+    DiscoveryHost(const DiscoveryHost&) = delete;
+    DiscoveryHost& operator=(const DiscoveryHost&) = delete;
+
+    // Errors: as UdpSocket::bind().
+    base::Status listen(const base::SocketAddr& addr);
+    // Handshakes that are under way are lost; their clients ask again.
+    void set_identity(TlsIdentity identity);
+    [[nodiscard]] std::vector<base::SocketAddr> bound() const;
+
+private:
+    struct Socket {
+        std::unique_ptr<UdpSocket> udp;
+        WatchId watch;
+    };
+
+    void on_readable(UdpSocket& socket);
+    void send(const quic::Transmit& batch);
+    void finish();
+
+    Runtime& runtime_;
+    base::Rng rng_;
+    telemetry::Ledger ledger_;
+    TlsIdentity identity_;
+    std::optional<quic::Endpoint> endpoint_;
+    std::vector<Socket> sockets_;
+    TaskId timer_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,84 @@
+#pragma once
+
+// Connects a node's stack to relays, so that relayed datagrams are sent and received like any other.
+//
+// host/stack/relay_plan.hpp chooses the relays, and decides who may use the one that the node serves. That one listens
+// on TCP at the addresses and ports of the node's UDP sockets. If no peer reports this node's public address, a relay
+// is asked for it (host/stack/stack_discovery.cpp).
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <tuple>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "host/relay/relay_host.hpp"
+#include "host/relay/relay_links.hpp"
+#include "host/stack/relay_plan.hpp"
+#include "host/stack/stack.hpp"
+#include "net/quic/quic_types.hpp"
+#include "net/wire/addr.hpp"
+#include "platform/loop/runtime.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::io {
+
+class NodeRelays final : public RelayListener {
+public:
+    struct RelayedPath {
+        std::function<void(const quic::ReceivedDatagram&)> received;  // Gives it to the stack.
+        std::function<void()> came;                                   // Something was given to the stack.
+    };
+    // Runtime, ledger and stack outlive this object.
+    NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
+               std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
+               RelayedPath relayed);
+
+    // `bound`: where the node's sockets are. Errors: as RelayHost::start.
+    base::Status serve(const std::vector<base::SocketAddr>& bound);
+    // Where the node is announced, best first.
+    void set_addrs(const std::vector<base::SocketAddr>& announced);
+    // Every few seconds; and when members came or moved, which matters at once only to a node without a relay.
+    void refresh();
+    void on_directory_changed();
+    // A batch for an address that stands for a peer behind a relay.
+    void send(const quic::Transmit& batch);
+    void on_network_changed();
+    [[nodiscard]] bool serves() const { return served_ != nullptr; }
+    // Of the relay that it serves.
+    void set_fault(RelayFault fault) {
+        if (served_) served_->set_fault(fault);
+    }
+    [[nodiscard]] std::vector<RelayRow> rows() const;
+    // "relay.*": as a client, and of the relay that it serves.
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
+
+    void on_relayed(const RelayedBatch& batch) override;
+    void on_reached_at(const std::vector<wire::RelayUrl>& relays) override;
+    void on_discovery_at(const std::vector<base::SocketAddr>& addrs) override;
+    void on_peer_gone(const wire::RelayUrl& relay, const base::EndpointId& peer) override;
+
+private:
+    RelayLinks& links();
+    void review_access();
+
+    Runtime& runtime_;
+    const base::SecretKey key_;
+    telemetry::Ledger& ledger_;
+    stack::Stack& stack_;
+    stack::RelayPlan plan_;
+    RelayTrust trust_;
+    std::vector<wire::RelayUrl> candidates_;
+    RelayLinksConfig config_;
+    RelayedPath relayed_;
+    std::unique_ptr<RelayLinks> links_;
+    std::unique_ptr<RelayHost> served_;
+    std::vector<wire::RelayUrl> served_urls_;
+    // By what the clients of the served relay were judged last: the authority, its revocations, and the minute.
+    std::tuple<std::optional<base::EndpointId>, std::uint64_t, std::int64_t> judged_by_;
+    std::uint64_t bytes_offered_ = 0;  // To send(), also those that then wait or are dropped.
+    std::uint64_t unknown_ = 0;        // Batches for an address that stands for nobody any more.
+};
+
+}  // namespace grapevine::io

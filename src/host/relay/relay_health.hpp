@@ -1,0 +1,45 @@
+#pragma once
+
+// The health issues of one relay that a node uses: `relay_unreachable` and `certificate_expiring` (docs/health.md).
+// Their subject is the relay's URL. This class has no timer: RelayLinks asks it whenever a link has changed.
+//
+// Rules
+//  1. A relay that the node needs is an issue while its link says that it is unreachable. Of another relay, such as
+//     that of a peer, the log alone tells.
+//  2. Each cause is logged once in an outage, however often the link tries again; at most kCausesMax of them.
+
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "platform/loop/runtime.hpp"
+#include "telemetry/health.hpp"
+
+namespace grapevine::io {
+
+class RelayHealth {
+public:
+    static constexpr std::size_t kCausesMax = 4;
+
+    // `runtime` and `board` outlive it. Without a board there is the log alone.
+    RelayHealth(Runtime& runtime, telemetry::HealthBoard* board, std::string url);
+    // Clears its issues.
+    ~RelayHealth();
+    RelayHealth(const RelayHealth&) = delete;
+    RelayHealth& operator=(const RelayHealth&) = delete;
+
+    enum class Need : std::uint8_t { no, yes };
+    // `outage`: why the relay is unreachable. `certificate`: CertificateValidity::problem(). Empty: nothing is wrong.
+    void report(Need need, const std::string& outage, const std::string& certificate);
+
+private:
+    bool set(telemetry::HealthCode code, std::string text);
+
+    Runtime& runtime_;
+    telemetry::HealthBoard* board_;
+    const std::string url_;
+    std::set<std::string> logged_;
+};
+
+}  // namespace grapevine::io

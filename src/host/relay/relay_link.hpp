@@ -1,0 +1,205 @@
+#pragma once
+
+// One relay of a node: connects, connects again when the connection ends, and keeps datagrams while it is connecting.
+//
+// Rules
+//  1. A relay that is away is tried again soon (relay::RelayBackoff), if the user named it or it has worked. Any other
+//     one may be a third party's machine, and gets the long pauses.
+//  2. A relay is unreachable if it has not answered for `unreachable_after`, and new attempts had `tcp_timeout`
+//     of that. The pause that a restarting relay asked for does not count.
+//  3. A relay that the user named is reached through the proxy of the environment, if there is one (http/proxy.hpp).
+//     Any other one may be in the own network, which the proxy does not reach: attempts through the proxy and direct
+//     ones take turns until one works.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/rng.hpp"
+#include "host/http/client_stream.hpp"
+#include "host/relay/certificate_watch.hpp"
+#include "host/relay/relay_health.hpp"
+#include "net/relay/relay_client.hpp"
+#include "net/wire/relay.hpp"
+#include "platform/loop/runtime.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::io {
+
+struct RelayLinksConfig {
+    relay::RelayClientConfig client;  // Its token is not used, see below.
+    // What a relay wants to see before it serves us. A token is sent to its own relay only.
+    std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
+    std::function<std::string()> default_token;  // For all other relays, asked at each connection; may be empty.
+    std::string ca_file;                         // PEM; empty: the system's authorities.
+    ResolverOptions resolver;
+    base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
+    // TCP repeats its SYN after 1, 3 and 7 s. A new attempt finds a host that is back sooner than the last of these.
+    base::Duration tcp_timeout = std::chrono::seconds(3);
+    base::Duration unreachable_after = std::chrono::seconds(7);  // Longer than a restart of a service takes.
+    base::Duration queued_for = std::chrono::seconds(3);         // Datagrams while there is no connection, as iroh.
+    std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
+    base::Duration idle_for = std::chrono::seconds(60);          // Then a connection that was made on demand ends.
+    base::Duration measure_interval = std::chrono::minutes(5);   // Of latencies, with more relays than are kept.
+    telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
+};
+
+// Which relays are trusted.
+struct RelayTrust {
+    std::vector<wire::RelayUrl> named;  // By the user of this node. The others are known from other nodes.
+    enum class Loopback : std::uint8_t { refused, allowed };
+    Loopback loopback = Loopback::refused;  // For the others.
+
+    // One URL has many forms: with a dot after the host, for example.
+    [[nodiscard]] bool is_named(const wire::RelayUrl& relay) const;
+    // Whether a connection may be tried.
+    [[nodiscard]] bool may_use(const wire::RelayUrl& relay) const;
+    // Whether it may be used, now that the address is known.
+    [[nodiscard]] bool may_use(const wire::RelayUrl& relay, const base::SocketAddr& addr) const;
+    // The same for whoever dials. This object outlives it.
+    [[nodiscard]] AddressFilter filter_for(const wire::RelayUrl& relay) const;
+};
+
+enum class RelayLinkState : std::uint8_t {
+    idle,        // Not wanted now.
+    waiting,     // Until the next attempt.
+    connecting,  // Also: the relay has not accepted us yet, or not answered a ping.
+    connected,
+};
+
+class RelayLink;
+
+// In turns of the runtime. May send through the link, and must not destroy it.
+class RelayLinkOwner {
+public:
+    virtual ~RelayLinkOwner() = default;
+    virtual void on_link_datagrams(RelayLink& link, const wire::RelayDatagrams& datagrams) = 0;
+    virtual void on_link_peer_gone(RelayLink& link, const base::EndpointId& peer) = 0;
+    // Its state, its latency or next_deadline().
+    virtual void on_link_changed(RelayLink& link) = 0;
+    // Whether it may connect now; and that it did, and the relay answers.
+    [[nodiscard]] virtual bool may_connect(const wire::RelayUrl& relay) = 0;
+    virtual void on_link_works(RelayLink& link) = 0;
+};
+
+class RelayLink {
+public:
+    RelayLink(Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust, const base::SecretKey& key,
+              base::Rng& rng, telemetry::Ledger& ledger, wire::RelayUrl url, RelayLinkOwner& owner);
+    ~RelayLink();
+    RelayLink(const RelayLink&) = delete;
+    RelayLink& operator=(const RelayLink&) = delete;
+
+    // Whether it stays connected without use.
+    enum class Keep : std::uint8_t { no, yes };
+    void keep(Keep keep);
+    [[nodiscard]] bool is_kept() const { return keep_; }
+    // Disconnects, and drops what is queued.
+    void end();
+    // While it is idle: may be tried again like one that never failed.
+    void forgive() {
+        if (state_ == RelayLinkState::idle) error_.clear();
+    }
+    // Takes a copy. flush() writes what was sent in this turn.
+    void send(const wire::RelayDatagrams& datagrams);
+    void flush();
+    // The network changed: the next attempt is now, and a connection has to prove itself, or is made anew if its own
+    // address is gone.
+    void check();
+
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    // Without a connection, a queue and a reason to have one.
+    [[nodiscard]] bool is_over() const { return state_ == RelayLinkState::idle && queue_.empty() && !keep_; }
+
+    [[nodiscard]] const wire::RelayUrl& url() const { return url_; }
+    [[nodiscard]] RelayLinkState state() const { return state_; }
+    [[nodiscard]] std::optional<base::SocketAddr> addr() const { return stream_.peer(); }
+    [[nodiscard]] base::TimePoint used() const { return used_; }  // By a datagram.
+    // Whether datagrams for this node arrive here: false if a later connection with the same key took them over.
+    [[nodiscard]] bool receives() const { return state_ == RelayLinkState::connected && !displaced_; }
+    [[nodiscard]] base::TimePoint since() const { return since_; }  // Of its state.
+    [[nodiscard]] std::optional<base::Duration> round_trip() const { return round_trip_; }
+    // By how much that exceeds the shortest round trip on this network, as in LEDBAT (RFC 6817).
+    [[nodiscard]] base::Duration queueing() const;
+    // What went wrong last; empty again once the relay works.
+    [[nodiscard]] const std::string& error() const { return error_; }
+    [[nodiscard]] relay::RelayClientCounters counters() const;
+    // Of the last attempt.
+    [[nodiscard]] const std::optional<Proxy>& proxy() const { return stream_.proxy(); }
+    [[nodiscard]] const std::string& certificate_problem() const { return certificate_.problem(); }
+    // Raises and clears the issues of this relay.
+    void report_health(RelayHealth::Need need);
+
+private:
+    struct Queued {
+        wire::RelayDatagrams datagrams;  // Its payload is the other one.
+        base::Bytes payload;
+        base::TimePoint since;
+    };
+
+    void set_state(RelayLinkState state);
+    void connect();
+    void on_open();
+    void on_ready();
+    void read();
+    bool take_events();
+    bool take(const relay::RelayClientEvent& event);
+    void on_status(wire::RelayStatus status);
+    using Failure = relay::RelayBackoff::Failure;
+    void on_answered(base::Duration round_trip);
+    void on_not_opened(HttpError error);
+    void fail(std::string why, Failure failure = Failure::away, base::Duration silence = {});
+    void note_failure(std::string why, base::Duration silence);
+    void disconnect();
+    void enqueue(const wire::RelayDatagrams& datagrams);
+    void drop_late();
+    void send_queued();
+    [[nodiscard]] bool is_used() const;
+    [[nodiscard]] std::string token() const;
+
+    Runtime& runtime_;
+    const RelayLinksConfig& config_;
+    const RelayTrust& trust_;
+    const base::SecretKey& key_;
+    base::Rng& rng_;
+    telemetry::Ledger& ledger_;
+    const wire::RelayUrl url_;
+    RelayLinkOwner& owner_;
+    ClientStream stream_;
+    const std::optional<Proxy> proxy_;
+    CertificateWatch certificate_;
+    RelayHealth health_;
+    telemetry::LedgerEntry ledger_entry_;
+    std::optional<relay::RelayClient> client_;
+    relay::RelayClientCounters former_;  // Of the connections before, and of this queue.
+    relay::RelayBackoff backoff_;
+    RelayLinkState state_ = RelayLinkState::idle;
+    base::TimePoint since_;
+    base::TimePoint used_;                         // Last datagram, either way.
+    base::TimePoint retry_;                        // While waiting.
+    std::optional<base::Duration> restart_pause_;  // What a relay that restarts asked for.
+    std::optional<base::Duration> round_trip_;     // Smoothed.
+    std::optional<base::Duration> round_trip_min_;
+    std::string error_;
+    std::string proxy_error_;  // Of the last attempt through the proxy.
+    base::TimePoint attempt_began_;
+    std::optional<base::TimePoint> unreachable_at_;  // Absent while the relay works.
+    bool is_overdue_ = false;                        // `unreachable_at_` has passed.
+    bool has_worked_ = false;
+    bool bypasses_proxy_ = false;  // In the next attempt.
+    std::deque<Queued> queue_;
+    std::size_t queued_bytes_ = 0;
+    std::optional<TaskId> read_again_;
+    bool keep_ = false;
+    bool displaced_ = false;
+    bool blocked_ = false;  // The socket is full.
+};
+
+}  // namespace grapevine::io

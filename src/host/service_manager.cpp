@@ -1,0 +1,95 @@
+#include "host/service_manager.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <cstring>
+
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/encoding.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+constexpr std::size_t kStatusBytesMax = 400;
+
+std::string_view value_of(const ServiceManager::Environment& environment, const char* name) {
+    const char* text = environment(name);
+    return text == nullptr ? std::string_view() : std::string_view(text);
+}
+
+std::optional<std::uint64_t> parse_positive(std::string_view text) {
+    std::uint64_t value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (error != std::errc() || end != text.data() + text.size() || value == 0) return std::nullopt;
+    return value;
+}
+
+}  // namespace
+
+ServiceManager::ServiceManager(const Environment& environment, pid_t pid, std::vector<std::string>& warnings) {
+    if (const std::string_view address = value_of(environment, "NOTIFY_SOCKET"); !address.empty())
+        open(address, warnings);
+    read_watchdog(environment, pid, warnings);
+}
+
+void ServiceManager::open(std::string_view address, std::vector<std::string>& warnings) {
+    const bool abstract = address.front() == '@' && address.size() > 1;
+    if ((!abstract && address.front() != '/') || address.size() >= sizeof(sockaddr_un::sun_path)) {
+        warnings.push_back("NOTIFY_SOCKET: '" + base::printable(address) +
+                           "' is neither an absolute path nor an abstract socket; the service manager is told nothing");
+        return;
+    }
+    Fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!socket.valid()) {
+        warnings.push_back(system_error("NOTIFY_SOCKET", "cannot be used", errno).message);
+        return;
+    }
+    address_ = address;
+    if (abstract) address_.front() = '\0';
+    socket_ = std::move(socket);
+}
+
+void ServiceManager::read_watchdog(const Environment& environment, pid_t pid, std::vector<std::string>& warnings) {
+    const std::string_view period = value_of(environment, "WATCHDOG_USEC");
+    const std::string_view whose = value_of(environment, "WATCHDOG_PID");
+    if (period.empty() || (!whose.empty() && parse_positive(whose) != static_cast<std::uint64_t>(pid)))
+        return;  // No watchdog, or that of another process, from which this one has inherited the variables.
+    const auto microseconds = parse_positive(period);
+    if (!microseconds || *microseconds > static_cast<std::uint64_t>(INT64_MAX) / 1000) {
+        warnings.push_back("WATCHDOG_USEC: '" + base::printable(period) +
+                           "' is no number of microseconds; the watchdog gets no signs of life");
+        return;
+    }
+    if (!is_present()) {
+        warnings.emplace_back("WATCHDOG_USEC: is set, but no usable NOTIFY_SOCKET; the watchdog gets no signs of life");
+        return;
+    }
+    const base::Duration half = std::chrono::microseconds(*microseconds) / 2;
+    if (half < kSignEveryMin) {
+        warnings.push_back("WATCHDOG_USEC: '" + base::printable(period) +
+                           "' is too short; signs of life are sent ten times a second");
+    }
+    sign_every_ = std::max(half, kSignEveryMin);
+}
+
+bool ServiceManager::tell(std::string_view assignments) const {
+    if (!is_present()) return false;
+    sockaddr_un to{};
+    to.sun_family = AF_UNIX;
+    std::memcpy(to.sun_path, address_.data(), address_.size());
+    // The length of an abstract name counts; a path ends with the zero byte after it.
+    const std::size_t end = address_.front() == '\0' ? 0 : 1;
+    const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size() + end);
+    return ::sendto(socket_.get(), assignments.data(), assignments.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+                    reinterpret_cast<const sockaddr*>(&to), length) >= 0;
+}
+
+std::string status_assignment(std::string_view text) {
+    return "STATUS=" + base::printable(text, kStatusBytesMax);
+}
+
+}  // namespace grapevine::io

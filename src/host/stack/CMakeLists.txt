@@ -1,0 +1,1 @@
+grapevine_layer(stack DEPENDS transport ${GRAPEVINE_SERVICES} HELPERS kernel_wire SHARDS 2)

@@ -1,0 +1,259 @@
+#include "host/stack/mesh_health.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "net/paths/relay_addrs.hpp"
+#include "telemetry/health_codes.hpp"
+
+namespace grapevine::stack {
+
+namespace {
+
+using telemetry::HealthBoard;
+using telemetry::HealthCode;
+
+constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{
+    {{SeedState::silent, HealthCode::seed_silent},
+     {SeedState::wrong_key, HealthCode::seed_wrong_key},
+     {SeedState::refused, HealthCode::seed_refused}}};
+
+// It may have moved, or be reached through a relay that it did not know when the ticket was made.
+constexpr const char* kNewTicket =
+    "; if it runs, a firewall may drop UDP on the way, or a new ticket may lead there: 'grapevine status' on its host "
+    "prints the present one";
+
+std::string place_of(const SeedRow& seed) {
+    if (seed.addrs.empty()) return "an unknown address";
+    const std::size_t more = seed.addrs.size() - 1;
+    const auto direct = std::ranges::find_if_not(seed.addrs, paths::is_relayed);
+    return paths::text_of(direct == seed.addrs.end() ? seed.addrs.front() : *direct) +
+           (more == 0 ? "" : " and " + std::to_string(more) + " more address" + (more == 1 ? "" : "es"));
+}
+
+// What is wrong with a seed, as the rest of a sentence about it.
+std::string trouble_of(const SeedRow& seed) {
+    const std::string who = "seed " + seed.id.short_hex();
+    switch (seed.state) {
+        case SeedState::live: return who + " is in the mesh";
+        case SeedState::silent: {
+            const std::string cause =
+                seed.has_left ? "it said goodbye, and was not heard since" : cause_of(seed.obstacle);
+            return who + " does not answer at " + place_of(seed) + (cause.empty() ? "" : " (" + cause + ")");
+        }
+        case SeedState::wrong_key: return "a node with another key than " + who + " answers at " + place_of(seed);
+        case SeedState::refused: break;
+    }
+    return who + " answers at " + place_of(seed) + " and does not take this node into its mesh" +
+           (seed.refusal.empty() ? "; it may be of another mesh, or the path to it congested" : ": " + seed.refusal);
+}
+
+std::string troubles_of(const std::vector<SeedRow>& seeds) {
+    std::string out;
+    for (std::size_t i = 0; i < std::min(seeds.size(), MeshHealth::kSeedsTold); ++i)
+        out += (i == 0 ? "" : "; ") + trouble_of(seeds[i]);
+    if (seeds.size() > MeshHealth::kSeedsTold)
+        out += "; and " + std::to_string(seeds.size() - MeshHealth::kSeedsTold) + " seeds more";
+    return out;
+}
+
+std::string advice_for(SeedState state) {
+    switch (state) {
+        case SeedState::wrong_key: return "; if it is the same node, use the ticket that it prints now";
+        case SeedState::refused: return "";
+        default: return "; this node is in its mesh without it";
+    }
+}
+
+bool is_unexplained(const SeedRow& seed) {
+    return seed.state == SeedState::silent && !seed.has_left;
+}
+
+// The rest of a sentence, or empty.
+std::string relay_trouble(const HealthBoard& board) {
+    for (const telemetry::HealthIssue& issue : board.issues())
+        if (issue.code == HealthCode::relay_unreachable) return "; and " + issue.text;
+    return {};
+}
+
+void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<HealthCode> except = {}) {
+    for (const auto& [state, code] : kSeedCodes)
+        if (code != except) board.clear(code, id.hex());
+}
+
+}  // namespace
+
+void note_trouble(const services::topics::LogTrouble& trouble, HealthBoard& board, base::TimePoint now) {
+    const bool is_of_files = trouble.kind == services::topics::LogTrouble::Kind::files;
+    const HealthCode code = is_of_files ? HealthCode::event_log : HealthCode::events_at_risk;
+    if (trouble.text.empty())
+        board.clear(code, trouble.subject);
+    else
+        board.raise(code, trouble.subject, trouble.text, now);
+}
+
+void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    if (looked_at_ && now - *looked_at_ < kLookEvery) return;
+    looked_at_ = now;
+    if (judge_duplicate_key(stack, board, now)) return;
+    judge_relay(stack, board, now);
+    judge_strangers(stack, board, now);
+    judge_reach(stack, board, now);
+    judge_fabric(stack, board, now);
+    reach_.check(stack, board, now);
+    upkeep_.check(stack, board, now);
+    if (stack.has_neighbor()) {
+        join_state_ = JoinState::joined;
+        had_neighbor_ = true;
+        alone_since_.reset();
+        board.clear(HealthCode::no_neighbor);
+        board.clear(HealthCode::mesh_lost);
+        const auto is_missed = [](const paths::SeedProgress& seed) { return seed.missed_since.has_value(); };
+        const bool misses_seed = std::ranges::any_of(stack.node().seeds(), is_missed);
+        if (std::exchange(missed_seed_, misses_seed) || misses_seed) judge_seeds(stack.seeds(now), board, now);
+        return;
+    }
+    if (!alone_since_) alone_since_ = now;
+    judge_alone(stack.seeds(now), stack, board, now);
+}
+
+JoinState MeshHealth::join_state(const Stack& stack) const {
+    if (stack.has_neighbor()) return JoinState::joined;
+    return join_state_ == JoinState::joined ? JoinState::joining : join_state_;
+}
+
+void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const auto [unheard, members] = stack.node().reach();
+    if (2 * unheard <= members || !stack.has_neighbor()) {
+        board.clear(HealthCode::mesh_cut_off);
+        return;
+    }
+    board.raise(HealthCode::mesh_cut_off, {},
+                std::to_string(unheard) + " of " + std::to_string(members) +
+                    " members are cut off: they have died or hang, or the network to them is broken; 'grapevine ls' "
+                    "names them",
+                now);
+}
+
+void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const std::vector<SeedRow> seeds = stack.missed_fabric_seeds(now);
+    const auto is_recent = [&](const SeedRow& seed) { return now - *seed.missed_since < kAloneGrace; };
+    if (seeds.empty() || std::ranges::any_of(seeds, is_recent)) {
+        board.clear(HealthCode::fabric_cut_off);
+        return;
+    }
+    const bool is_silent = std::ranges::any_of(seeds, is_unexplained);
+    board.raise(HealthCode::fabric_cut_off, {},
+                "this gateway reaches no other mesh, and it goes on trying: " + troubles_of(seeds) +
+                    (is_silent ? kNewTicket : ""),
+                *seeds.front().missed_since);
+}
+
+void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const std::uint64_t lately = stack.turned_away() - turned_away_;
+    if (lately >= kTurnedAwayMin) {
+        board.raise(HealthCode::strangers, "",
+                    "this node turns away many connections that prove nothing; if that is no mass start, somebody "
+                    "attacks it: see the counters quic.dropped_* of 'grapevine status --json'",
+                    now);
+    }
+    if (now < window_ends_) return;
+    if (lately < kTurnedAwayMin) board.clear(HealthCode::strangers);
+    turned_away_ += lately;
+    window_ends_ = now + kCrowdWindow;
+}
+
+// True where this node keeps out of the mesh because of it: then that is the one issue.
+bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const auto duplicate = stack.duplicate_key(now);
+    if (!duplicate) {
+        board.clear(HealthCode::duplicate_key);
+        return false;
+    }
+    const auto* direct = duplicate->addrs.empty() ? nullptr : std::get_if<base::SocketAddr>(&duplicate->addrs.front());
+    board.raise(
+        HealthCode::duplicate_key, {},
+        "another running node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
+            " has this node's key, as after a copied data directory; stop one of both, delete the file 'key' in "
+            "its data directory and start it again" +
+            (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
+        now);
+    if (!duplicate->yields) return false;
+    board.clear(HealthCode::no_neighbor);
+    board.clear(HealthCode::mesh_lost);
+    board.clear(HealthCode::no_relay);
+    board.clear(HealthCode::mesh_cut_off);
+    join_state_ = stack.has_neighbor() ? JoinState::joined : JoinState::alone;
+    return true;
+}
+
+void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimePoint now) {
+    const std::vector<base::EndpointId> members = stack.cut_off(now);
+    if (members.empty()) {
+        board.clear(HealthCode::no_relay);
+        return;
+    }
+    std::string names;
+    for (std::size_t i = 0; i < std::min(members.size(), kMembersTold); ++i)
+        names += (i == 0 ? "" : ", ") + stack.node().name_of(members[i]);
+    if (members.size() > kMembersTold) names += " and " + std::to_string(members.size() - kMembersTold) + " more";
+    const std::string relay = relay_trouble(board);
+    board.raise(HealthCode::no_relay, {},
+                "this node cannot reach " + names + ": all are behind NATs or firewalls" +
+                    (relay.empty() ? ", and no relay is known; " + std::string(kServeRelay) : relay),
+                now);
+}
+
+void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& stack, HealthBoard& board,
+                             base::TimePoint now) {
+    for (const SeedRow& seed : seeds)
+        clear_seed(seed.id, board);
+    const std::size_t missed = stack.node().lost_members(now);
+    if (seeds.empty() && missed == 0) {
+        join_state_ = JoinState::first;
+        board.clear(HealthCode::mesh_lost);
+        return;
+    }
+    join_state_ = now - *alone_since_ < kAloneGrace ? JoinState::joining : JoinState::alone;
+    if (join_state_ == JoinState::joining) return;
+    if (!seeds.empty()) {
+        const std::string relay = relay_trouble(board);
+        const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
+        // Where several members fell silent together, no seed is to blame.
+        const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
+        std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
+        text += is_cut_off ? ": if they still run, this host is cut off from them, or they need a relay that is down; "
+                             "it goes on trying: "
+                           : ", and it goes on trying: ";
+        text += troubles_of(seeds);
+        if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
+            text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
+        if (std::ranges::any_of(seeds, is_silent)) text += relay;
+        board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
+        return;
+    }
+    const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");
+    board.raise(HealthCode::mesh_lost, {},
+                (had_neighbor_ ? "all neighbours were lost without a goodbye; this node goes on trying " + members
+                               : "none of the " + members + " that this node knew before its start answers") +
+                    "; if others still run, this host is cut off from them",
+                *alone_since_);
+}
+
+void MeshHealth::judge_seeds(const std::vector<SeedRow>& seeds, HealthBoard& board, base::TimePoint now) const {
+    for (const SeedRow& seed : seeds) {
+        const auto found = std::find_if(kSeedCodes.begin(), kSeedCodes.end(),
+                                        [&](const auto& entry) { return entry.first == seed.state; });
+        const bool missed = found != kSeedCodes.end() && now - *seed.missed_since >= kSeedGrace;
+        if (!missed) {
+            clear_seed(seed.id, board);
+            continue;
+        }
+        clear_seed(seed.id, board, found->second);
+        board.raise(found->second, seed.id.hex(), trouble_of(seed) + advice_for(seed.state), *seed.missed_since);
+    }
+}
+
+}  // namespace grapevine::stack

@@ -1,0 +1,62 @@
+#pragma once
+
+// Explains why a peer is unreachable or only relayed, and what would help. It is used by `grapevine why`, in the
+// outcomes of failed messages, and in health issues.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "net/paths/address_book.hpp"
+
+namespace grapevine::stack {
+
+struct History;
+
+enum class ObstacleKind : std::uint8_t {
+    none,  // The peer is reached directly, or nothing has failed so far.
+    // It is not reached, because none of its addresses answers:
+    no_relay,  // Both nodes are behind NATs or firewalls, and no relay is known.
+    silent,    // Any other cause.
+    // It is reached through a relay only:
+    no_udp,         // Nobody reaches this node directly.
+    idle,           // No data has flowed, so no direct path was sought.
+    other_program,  // The peer does not take part in the search for a direct path.
+    random_ports,   // Both routers draw another random port for each peer.
+    guessing,       // One of them does. The port is being guessed.
+    not_guessed,    // The same, and that was in vain.
+    closed,         // None of the addresses at which the peer may be answers.
+    poor,           // The direct path failed soon after it was taken, and is avoided for a while.
+    narrow,         // The direct path drops packets of the size that QUIC needs.
+    // It is not reached, and more is known:
+    filtered,       // It runs and has no relay, so a NAT or a firewall is in the way.
+    relay_silent,   // It runs, and does not answer through its relay either.
+    other_version,  // It has only addresses of an IP version that this machine lacks.
+    other_network,  // It has only private addresses, and this machine is not in their networks.
+    too_narrow,     // It answers small datagrams, but no handshake.
+    fell_silent,    // It was removed from the directory for its silence, and its host has refused no dial.
+};
+std::string_view name(ObstacleKind kind);
+// The peer is reached, but only through a relay.
+inline bool is_relayed(ObstacleKind kind) {
+    return kind >= ObstacleKind::no_udp && kind <= ObstacleKind::narrow;
+}
+
+struct Obstacle {
+    ObstacleKind kind = ObstacleKind::none;
+    std::vector<std::string> tried;  // Addresses and relays without an answer, for people.
+};
+// Part of a sentence: the cause, what helps, and what was tried. Empty: there is no obstacle.
+std::string text_of(const Obstacle& obstacle);
+
+// Why dials to these addresses are not answered, if they or the history (may be null) tell it; else `silent`.
+ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const History* history,
+                         const paths::OwnAddresses& own);
+// The cause alone, of a peer that is not reached; empty if it is not known.
+std::string cause_of(ObstacleKind kind);
+
+// What to do where there is no relay.
+inline constexpr std::string_view kServeRelay = "start a node that everybody reaches with --serve-relay";
+
+}  // namespace grapevine::stack

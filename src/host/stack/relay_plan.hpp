@@ -1,0 +1,88 @@
+#pragma once
+
+// Which relays a node connects to, which it announces, and who may use the one that it serves. Whoever drives the stack
+// makes the connections: the event loop (host/relay/node_relays.hpp), or the simulator.
+//
+// Rules, with their reasons:
+//  1. Every node keeps a home relay if it knows any. It cannot tell by itself whether others can reach it: a firewall
+//     hides it as a NAT does, its peers may all be behind its own router, and a caller may have no UDP at all. A node
+//     that knows none has no connection, no timer and no memory for it.
+//  2. The candidates are the relay that the node serves, and those that its user named; if none was named, those that
+//     members use. A gateway also takes those of other meshes, unless a member serves one and the gateway is not behind
+//     a NAT. So one relay is enough for a fabric. A node that has no other and has not joined takes those of its seeds.
+//  3. A relay is announced while it is connected, so one that is gone is soon forgotten by the mesh. One that was named
+//     or is served is announced from the start, so that the first ticket has it. A node that may depend on a relay goes
+//     on trying its last candidates when no others are known.
+//  4. A served relay has one URL for each IP version, and its clients announce both. The URL has the node's public
+//     address: its own, or the one at which peers see its port, as in a cloud that maps addresses one to one.
+//  5. Many routers do not lead from inside to their public address. So the *link* to a relay may have another URL than
+//     the relay: a node connects to its own relay on this machine, and to that of a neighbour in the same private
+//     network at the address at which it reaches that neighbour.
+//  6. A client shows its admission tickets as its token. They are no secret, and hold only with the key that it proves.
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "host/stack/stack.hpp"
+#include "net/wire/addr.hpp"
+
+namespace grapevine::stack {
+
+inline constexpr std::size_t kRelayTokenMax = 4096;  // Characters: half of what a request may have.
+
+class RelayPlan {
+public:
+    // The stack outlives this object.
+    RelayPlan(Stack& stack, std::vector<wire::RelayUrl> named, base::TimePoint now);
+
+    // This node serves a relay, which listens at `socket`. Returns its link.
+    wire::RelayUrl serve(const base::SocketAddr& socket);
+    // Where the served relay listens, as the node announces its own addresses; best first.
+    void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
+    void on_network_changed() { shortcuts_.clear(); }
+    // Applies the rules to what the stack knows now. To be called every few seconds.
+    void refresh(base::TimePoint now);
+    // The links that are connected and kept, the home first.
+    void on_reached_at(const std::vector<wire::RelayUrl>& links, base::TimePoint now);
+
+    // Among which the home and the spare are chosen, best first.
+    [[nodiscard]] const std::vector<wire::RelayUrl>& candidate_links() const { return links_; }
+    [[nodiscard]] const wire::RelayUrl& link_of(const wire::RelayUrl& relay) const;
+    [[nodiscard]] const wire::RelayUrl& relay_of(const wire::RelayUrl& link) const;
+    // All by which clients may know the served relay.
+    [[nodiscard]] const std::vector<wire::RelayUrl>& served_urls() const { return served_urls_; }
+    // False if peers reach this node without any, as far as it can tell.
+    [[nodiscard]] bool needs_relay() const;
+
+    // What this node shows to relays; empty if this node has no ticket. And what the served relay does with the token
+    // of a client.
+    [[nodiscard]] std::string token() const;
+    [[nodiscard]] base::Status admits(const base::EndpointId& client, std::string_view token,
+                                      base::TimePoint now) const;
+
+private:
+    void choose_served_urls();
+    [[nodiscard]] std::vector<node::KnownRelay> learned() const;
+    void find_shortcuts(base::TimePoint now);
+    void announce(base::TimePoint now);
+
+    Stack& stack_;
+    std::vector<wire::RelayUrl> named_;
+    std::optional<wire::RelayUrl> own_link_;
+    std::vector<base::SocketAddr> addrs_;
+    std::vector<wire::RelayUrl> served_;  // As announced.
+    std::vector<wire::RelayUrl> served_urls_;
+    std::vector<node::KnownRelay> learned_;
+    std::map<wire::RelayUrl, wire::RelayUrl> shortcuts_;  // Links by relay; only of learned_.
+    std::vector<wire::RelayUrl> links_;
+    std::vector<wire::RelayUrl> reached_at_;  // Links.
+    std::vector<wire::RelayUrl> announced_;
+};
+
+}  // namespace grapevine::stack

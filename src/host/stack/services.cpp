@@ -1,0 +1,36 @@
+#include "host/stack/services.hpp"
+
+#include <utility>
+#include <variant>
+
+namespace grapevine::stack {
+
+namespace {
+
+// Reports each alternative of a variant as an event of its own.
+auto unpacking(const std::function<void(Event)>& report) {
+    return [report](auto any) { std::visit([&](auto& one) { report(std::move(one)); }, any); };
+}
+
+}  // namespace
+
+Services::Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
+                   delivery::Incarnation incarnation, const services::topics::Config& topics_config,
+                   const std::function<void(Event)>& report)
+    : admission(node.context(), node.overlay(), unpacking(report)),
+      lookup(node.context(), node.overlay(), admission, spans, report),
+      delivery(node.context(), incarnation, lookup, spans, report),
+      streams(node.context(), table, delivery, report),
+      topics(node.context(), table, {admission, lookup, delivery, spans}, topics_config, report),
+      watch(node.context(), admission, lookup, delivery, streams, unpacking(report)),
+      records(node.context(), node.overlay(), admission, lookup, unpacking(report)),
+      issuing(node.context(), admission, records, unpacking(report)),
+      renewal(node.context(), node.overlay(), admission, issuing, unpacking(report)) {
+    for (node::Service* service : std::initializer_list<node::Service*>{&admission, &records, &issuing, &renewal,
+                                                                        &lookup, &delivery, &streams, &topics, &watch})
+        node.add(*service);
+    table.add(streams);
+    table.add(topics);
+}
+
+}  // namespace grapevine::stack

@@ -1,0 +1,255 @@
+#pragma once
+
+// The internals of Stack. All parts of the transport put their effects into one FIFO queue, so nothing calls back into
+// its caller.
+
+#include <deque>
+#include <map>
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/effect_queue.hpp"
+#include "host/stack/duplicate_key_silence.hpp"
+#include "host/stack/peer_history.hpp"
+#include "host/stack/services.hpp"
+#include "host/stack/stack.hpp"
+#include "host/stack/why.hpp"
+#include "kernel/node/node.hpp"
+#include "kernel/transport/connection_spans.hpp"
+#include "kernel/transport/frame_spans.hpp"
+#include "kernel/transport/gossip_links.hpp"
+#include "kernel/transport/mesh_sessions.hpp"
+#include "kernel/transport/mesh_spans.hpp"
+#include "net/paths/birthday_traversal.hpp"
+#include "net/paths/peer_paths.hpp"
+#include "net/quic/endpoint.hpp"
+
+namespace grapevine::stack {
+
+inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // For the goodbye to be acknowledged.
+inline constexpr base::Duration kLeaveMax = std::chrono::milliseconds(1000);
+// For deliveries in hand, before the goodbye; and for all together.
+inline constexpr base::Duration kLeaveHandlersMax = std::chrono::milliseconds(1000);
+inline constexpr base::Duration kLeaveTotalMax = std::chrono::milliseconds(1400);
+// For a dial to be answered before others are asked to help (kernel/node/hole_punching.hpp): above most round trips,
+// and before the first flight is repeated.
+// Neighbours of a member tell it of us if it does not answer in time. Of nodes of other meshes, gateways are asked
+// again where they are, then after twice the time: they may have moved, or have found a relay only since.
+inline constexpr base::Duration kIntroduceAfter = std::chrono::milliseconds(150);
+inline constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(750);
+inline constexpr std::size_t kAppConnectionsMax = 4096;
+// Steps of one turn; what is more follows kWorkPause later, so that nothing keeps the loop.
+inline constexpr std::size_t kStepsAtOnce = 16384;
+
+class Stack::Impl {
+public:
+    Impl(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
+
+    // An input from outside: `input()` on the node, and all that follows from it.
+    template <typename Input>
+    auto drive(base::TimePoint now, Input input) {
+        now_ = now;
+        const auto on_node = [&] {
+            const node::Kernel::Input whole(node_, now);
+            return input();
+        };
+        if constexpr (std::is_void_v<decltype(input())>) {
+            on_node();
+            run();
+        } else {
+            auto result = on_node();
+            run();
+            return result;
+        }
+    }
+    void run();
+    void pump(base::TimePoint now);  // QUIC's events, until there are none.
+    void report_heard();
+    void on_deadline(base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    // Tells spans, history and hole punching that a dial has begun.
+    void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
+                   quic::TrafficClass use, base::TimePoint now);
+    // Attribute the gossip link to a peer, and tell the paths what it is used for.
+    void note_link(const base::EndpointId& peer);
+    void note_gossip(const base::EndpointId& peer, const base::TopicId& topic, const wire::TopicMessage& message);
+    [[nodiscard]] quic::Traffic traffic() const;
+    // stack_leaving.cpp
+    void leave(base::TimePoint now);
+    void note_in_hand(base::TimePoint now);
+    void set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
+    [[nodiscard]] std::vector<NeighborRow> neighbors(base::TimePoint now) const;
+    [[nodiscard]] std::vector<NamedCounter> named_counters() const;
+    [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
+    // stack_why.cpp
+    [[nodiscard]] Why why(std::string_view name, base::TimePoint now) const;
+    [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
+    void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
+    // stack_seeds.cpp
+    [[nodiscard]] std::vector<SeedRow> rows_of(const std::vector<paths::SeedProgress>& seeds,
+                                               base::TimePoint now) const;
+    // stack_paths.cpp
+    void on_probes(const quic::ReceivedDatagram& datagram, base::TimePoint now);
+    void note_seen(const base::EndpointId& by, const base::SocketAddr& address,
+                   paths::Vantage vantage = paths::Vantage::node_port);
+    void send_probes(const std::function<void(const quic::Transmit&)>& sink);
+    [[nodiscard]] std::vector<base::SocketAddr> paths_to(const base::EndpointId& peer) const;
+    // stack_discovery.cpp
+    [[nodiscard]] bool is_seen_by_peer() const;
+    void ask_relay();
+    [[nodiscard]] UdpState udp() const;
+    [[nodiscard]] bool on_discovery_event(const quic::Event& event);
+    void take_discovered();
+    [[nodiscard]] std::vector<wire::ProbeKeys> keys_with(const base::EndpointId& peer) const;
+    void offer_addresses(const base::EndpointId& peer);
+    void classify_router();
+    void probe_both_ports(const node::WasLocated& located);
+    void on_address_offer(const base::SocketAddr& from, base::ByteView datagram);
+    // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
+    void check_leaks(base::TimePoint now);
+    [[nodiscard]] telemetry::Allowances allowances() const;
+
+    // What is still to be done, and what is wanted since the last step.
+    using Work = base::EffectQueue<std::monostate, transport::LinkEffects, transport::SessionEffects,
+                                   paths::PathEffects, paths::GuessEffects, node::Effects>;
+    Work work_;
+    struct Wants {
+        node::Effects& node;
+        transport::LinkEffects& links;
+        transport::SessionEffects& sessions;
+        paths::PathEffects& paths;
+        paths::GuessEffects& guesses;
+    };
+    Wants wants_{work_.wanted<node::Effects>(), work_.wanted<transport::LinkEffects>(),
+                 work_.wanted<transport::SessionEffects>(), work_.wanted<paths::PathEffects>(),
+                 work_.wanted<paths::GuessEffects>()};
+    Config config_;
+    telemetry::Ledger& ledger_;
+    base::Rng& rng_;
+    delivery::Incarnation incarnation_;
+    quic::Endpoint endpoint_;
+    node::Node node_;
+    transport::ConnectionSpans connection_spans_;
+    transport::MeshSpans mesh_spans_;
+    base::TimePoint now_;  // Of the current input, for candidates().
+    paths::PeerPaths peer_paths_;
+    struct Discovery {
+        std::vector<base::SocketAddr> relay;
+        std::optional<quic::ConnectionRef> connection;
+        std::optional<base::TimePoint> asked_at;
+        UdpState udp = UdpState::unknown;
+        bool is_answered = false;  // On `connection`.
+        std::uint32_t rounds = 0;  // Since the relay connected, or the network changed.
+    };
+    Discovery discovery_;
+    struct Classification {  // Of the router, by witnesses.
+        std::optional<base::SocketAddr> outer_ip;
+        std::uint32_t attempts = 0;
+        base::TimePoint next_at{};
+    };
+    Classification classification_;
+    std::optional<base::SocketAddr> outer_ip_;  // As the paths were told last.
+    paths::BirthdayTraversal guessing_;
+    std::vector<paths::SendProbe> probes_;  // Until the next flush.
+    std::uint64_t probes_dropped_ = 0;      // Beyond what may wait.
+    quic::Usage probe_usage_;
+    struct Dial {
+        base::Timeout timeout;  // Then others are asked for help.
+        base::Duration wait;    // Until they are asked again.
+        std::size_t introducers_max = 0;
+        bool was_helped = false;
+    };
+    std::map<base::EndpointId, Dial> unanswered_;
+    transport::GossipLinks links_;
+    std::optional<transport::MeshSessions> sessions_;
+    std::optional<transport::StreamTable> streams_;
+    services::DeliverySpans delivery_spans_;
+    std::unique_ptr<Services> services_;
+    std::vector<std::unique_ptr<transport::StreamService>> added_;
+    PeerHistory peer_history_;
+    std::map<quic::ConnectionRef, telemetry::LedgerEntry> app_;
+    std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
+    std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
+    std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.
+    std::uint64_t member_changes_ = 0;
+    telemetry::LeakLimits leak_limits_;
+    DuplicateKeySilence silence_;
+    std::deque<Event> events_;
+    std::vector<base::SocketAddr> addrs_;
+    std::vector<base::SocketAddr> local_addrs_;
+    std::optional<wire::Load> load_;  // As the edge measured it last.
+    std::optional<base::TimePoint> leaving_since_;
+    bool is_handing_over_ = false;
+    std::optional<base::TimePoint> emptied_at_;  // While leaving: when no delivery was in hand any more.
+    std::optional<base::TimePoint> goodbye_at_;
+    bool left_ = false;
+
+private:
+    void carry_out(node::Effects& effects);
+    void carry_out(transport::LinkEffects& effects);
+    void carry_out(transport::SessionEffects& effects);
+    void carry_out(paths::PathEffects& effects);
+    void carry_out(paths::GuessEffects& effects);
+    void follow_paths(const quic::Connected& event);
+    bool on_path_event(const quic::Event& event);
+    [[nodiscard]] base::Duration introduce_after(const base::EndpointId& peer) const;
+    void help_unanswered();
+    void send_packets(const std::function<void(const quic::Transmit&)>& sink);
+    [[nodiscard]] std::optional<paths::Route> side_route(const base::EndpointId& peer) const;
+    void try_harder(const base::EndpointId& peer);
+    void seek_paths(const paths::SeekPaths& seek);
+    void punch(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh);
+    [[nodiscard]] std::optional<base::SocketAddr> open_fresh_port(const base::EndpointId& peer);
+    void on_fresh_port(const base::EndpointId& peer, const base::SocketAddr& theirs);
+    void let_in(const node::OpenNats& waiting);
+    void send_probe(paths::SendProbe probe);
+    void on_probe(const paths::Route& from, base::ByteView probe);
+    void on_path_changed(const paths::PathChanged& changed);
+    [[nodiscard]] std::optional<base::SocketAddr> direct_address(const base::EndpointId& peer) const;
+    [[nodiscard]] bool look_again(const base::EndpointId& peer);
+    void find_witness(const base::EndpointId& peer);
+    void carry(const node::SuggestPaths& suggested);
+    void carry(const node::TellWhere& asked);
+    void carry(const node::WasLocated& located);
+    void report(node::Event& event);
+    void probe_session(const node::ProbeSession& probe);
+    void emit(Event event);
+    void send(node::SendMessage& message);
+    // Handles an input within a span, if there is one, and ends it.
+    template <typename Input>
+    void within(telemetry::OpenSpan span, Input input) {
+        if (!span.context().is_valid()) return input();
+        node_.tracer().within(&span);
+        input();
+        node_.tracer().within(nullptr);
+        config_.recorder->end(std::move(span));
+    }
+    // What a dial was made for, as long as that is open.
+    [[nodiscard]] const telemetry::OpenSpan* cause_of(std::string_view alpn, const base::EndpointId& peer) const;
+    [[nodiscard]] std::optional<base::Duration> rtt_of(const base::EndpointId& peer) const;
+    [[nodiscard]] std::optional<base::SocketAddr> delivers_to(const base::EndpointId& peer) const;
+    [[nodiscard]] quic::Trust trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const;
+    // stack_strangers.cpp
+    [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const;
+    void limit_held_bytes();
+    void refuse_protocol(const quic::Connected& event);
+    void close_unadmitted(const std::optional<base::EndpointId>& peer);  // Absent: of all peers.
+    void on_event(quic::Event& event);
+    void on_connected(const quic::Connected& event);
+    void on_closed(const quic::Closed& event);
+    void say_goodbye(base::TimePoint now);
+    void finish_leaving(base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> goodbye_deadline() const;
+    [[nodiscard]] std::optional<base::TimePoint> leave_deadline() const;
+    // stack_why.cpp
+    void identify(Why& why, base::TimePoint now) const;
+    void tell_of(Why& why, const base::EndpointId& id, base::TimePoint now) const;
+    void tell_of_paths(Why& why, const base::EndpointId& id, base::TimePoint now) const;
+    [[nodiscard]] Obstacle obstacle_to(const Why& why, const base::EndpointId& id, base::TimePoint now) const;
+    [[nodiscard]] Obstacle obstacle_to_dials(const Why& why, base::TimePoint now) const;
+    [[nodiscard]] bool knows_relay() const;
+};
+
+}  // namespace grapevine::stack

@@ -1,0 +1,117 @@
+#pragma once
+
+// The vocabulary of one whole node: its configuration, the events it reports and the views it gives.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "kernel/node/node_types.hpp"
+#include "kernel/transport/topic_pacing.hpp"
+#include "kernel/wire/digest.hpp"
+#include "net/quic/quic_types.hpp"
+#include "net/wire/addr.hpp"
+#include "services/admission/admission_events.hpp"
+#include "services/delivery/core/delivery_types.hpp"
+#include "services/delivery/delivery_events.hpp"
+#include "services/fabric/lookup/lookup_events.hpp"
+#include "services/fabric/watch/watch_types.hpp"
+#include "services/topics/topic_types.hpp"
+#include "telemetry/leak_limits.hpp"
+#include "telemetry/recorder.hpp"
+
+namespace grapevine::stack {
+
+using node::DirectoryChanged;
+using node::DirectoryRow;
+using node::EntryChange;
+using node::KnownPeers;
+using node::MeshConfig;
+using node::MeshNeighborChanged;
+using node::NamedCounter;
+using node::NeighborChange;
+using node::PingDone;
+using node::RequestId;
+using node::SeedRetry;
+using node::SuspicionChanged;
+using node::SuspicionStep;
+using node::TopicNeighborChanged;
+using node::TopicReceived;
+using services::AdmissionEvent;
+using services::AdmissionNews;
+using services::AuthoritiesChanged;
+using services::ByteStreamEvent;
+using services::ByteStreamRef;
+using services::DeliveryReport;
+using services::FabricReport;
+using services::StreamBytes;
+using services::StreamEnding;
+using services::StreamOver;
+using services::StreamRoom;
+using services::StreamSide;
+using services::TicketReplaced;
+using services::WatchedChanged;
+using services::WatchLied;
+using services::WatchReport;
+using services::WatchSource;
+using services::WatchSourceChanged;
+using transport::TopicFlow;
+using transport::TopicPeerBehind;
+using transport::TopicPeerMissed;
+using transport::TopicRoom;
+// More of something lives, or lives longer, than the invariant of its kind in the ledger allows; and it does no more.
+using telemetry::LimitExceeded;
+using telemetry::LimitKept;
+
+using EventReport = services::topics::Report;
+
+struct Config {
+    quic::Config quic;                        // `alpns` holds the application's own; the stack adds gossip and mesh.
+    std::optional<MeshConfig> mesh;           // Absent: a plain endpoint (gossip on topics of its own, streams).
+    bool gossip = true;                       // Serve /iroh-gossip/1.
+    telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
+    services::topics::Config topics{};        // Of a mesh node; it has passed topics::check().
+};
+
+struct Left {};  // The graceful leave is over: everything that could be said was said.
+
+// Connections and streams of the application's own ALPNs, as the QUIC endpoint reports them.
+using AppEvent = quic::Event;
+
+using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
+                           MeshNeighborChanged, TopicReceived, AdmissionNews, TicketReplaced, AuthoritiesChanged,
+                           LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport, EventReport, WatchReport,
+                           ByteStreamEvent, AppEvent>;
+
+// The report of this kind in an event, or null; const if the event is.
+template <typename T, typename Report = DeliveryReport, typename AnyEvent>
+auto* report_in(AnyEvent& event) {
+    auto* report = std::get_if<Report>(&event);
+    return report == nullptr ? nullptr : std::get_if<T>(report);
+}
+
+// Whether UDP leads out of this node's network, by the newest evidence.
+enum class UdpState : std::uint8_t {
+    unknown,
+    works,    // A peer is reached directly, or the relay has answered the last request for this node's address.
+    blocked,  // Neither, though the relay was asked. It may also be the relay's side that blocks.
+};
+
+// One gossip neighbour.
+struct NeighborRow {
+    base::EndpointId id;
+    std::string name;
+    base::SocketAddr remote;
+    std::string remote_text;  // The same for people: an address, or a relay by its URL.
+    base::Duration rtt{};
+    base::Duration silence{};  // Since the last authenticated packet.
+    bool eager = false;
+    quic::Origin origin = quic::Origin::outgoing;
+};
+
+}  // namespace grapevine::stack

@@ -1,0 +1,50 @@
+#pragma once
+
+// The small files of a node's data directory. The event loop has them on a disk (host/files/directory_files.hpp) and
+// the simulator in memory, so both run the same code at a node's start. All calls block.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+
+namespace grapevine::stack {
+
+struct FileName {
+    std::string_view kind;  // For messages: "ticket file".
+    std::string_view name;
+};
+
+// What a write survives. A crash of the process leaves the old content or the new in either case.
+enum class Survives : std::uint8_t { crash, power_cut };
+
+class Files {
+public:
+    virtual ~Files() = default;
+    // With which messages about the file begin: "ticket file '/a/ticket'".
+    [[nodiscard]] virtual std::string subject(FileName file) const = 0;
+    [[nodiscard]] virtual std::vector<std::string> names() const = 0;
+    // Errors: not_found; it is unreadable or too long.
+    [[nodiscard]] virtual base::Result<std::string> read(FileName file, std::size_t bytes_max) const = 0;
+    virtual base::Status write(FileName file, std::string_view content, Survives survives) = 0;
+};
+
+class MemoryFiles : public Files {
+public:
+    [[nodiscard]] std::string subject(FileName file) const override;
+    [[nodiscard]] std::vector<std::string> names() const override;
+    [[nodiscard]] base::Result<std::string> read(FileName file, std::size_t bytes_max) const override;
+    base::Status write(FileName file, std::string_view content, Survives survives) override;
+
+    std::map<std::string, std::string, std::less<>> contents;
+};
+
+// Takes a line for the log, about a file that is ignored.
+using Warn = std::function<void(const std::string&)>;
+
+}  // namespace grapevine::stack

@@ -1,0 +1,78 @@
+#pragma once
+
+// Loads the admission settings of a node in a closed mesh, and saves later changes in its data directory.
+//
+// Rules
+//  1. What the node receives while it runs is saved: its own admission ticket (`ticket`), those for meshes that it
+//     visits (`visit-MESH`), and the trusted authorities (`trust`).
+//  2. If there is both a configured and a saved ticket, the valid one is used. If both are valid, the one that was
+//     signed last wins, or else the one that expires later. A saved ticket for another mesh, authority or node is
+//     ignored.
+//  3. The saved authorities apply only while the configured ones are the same as when they were saved.
+//  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
+//     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
+//  5. The values of services/admission/store.hpp are files of their names.
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "host/stack/stack_types.hpp"
+#include "host/stack/state/files.hpp"
+#include "host/stack/state/trust_file.hpp"
+#include "services/admission/wire/admission.hpp"
+#include "services/admission/wire/issuer_certificate.hpp"
+
+namespace grapevine::stack {
+
+inline constexpr const char* kTicketFile = "ticket";
+inline constexpr std::size_t kAdmissionFileMax = 8192;  // Bytes: the longest record as text, and white space.
+
+// As the user has given them (include/grapevine/node.hpp).
+struct AdmissionSettings {
+    std::string mesh, type;
+    std::string authority{}, second_authority{};
+    std::vector<std::string> tickets{};
+};
+
+// What the former incarnation kept of a value of services/admission/store.hpp.
+base::Result<base::Bytes> read_stored(const Files& files, std::string_view name);
+base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::string_view name = kTicketFile);
+base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::string_view name = kTicketFile);
+
+// Writes what makes a node the first one of a closed mesh, and its issuer: its certificate, and its own ticket.
+base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,
+                               const std::string& type, base::WallTime now);
+
+// Errors: an id that is none, or a second authority that is no other one.
+base::Result<Trust> configured_trust(const AdmissionSettings& settings);
+
+// `kept`: the data directory; null: there is none. The caller sets AdmissionConfig::wall and keep.
+base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& settings, const Files* kept,
+                                                     base::WallTime now, const Warn& warn);
+// For AdmissionConfig::keep.
+base::Status write_stored(Files& files, std::string_view name, base::ByteView value);
+
+// Writes what the events of the stack say about admission.
+class AdmissionKeeper {
+public:
+    AdmissionKeeper(Files& files, std::string mesh, const Trust& configured)
+        : files_(files), mesh_(std::move(mesh)), configured_(configured) {}
+
+    // Nothing: the event is about something else. Otherwise as flush().
+    std::optional<base::Status> keep(const Event& event);
+    // Writes all that could not be written so far. The error is that of the first write that fails.
+    base::Status flush();
+
+private:
+    Files& files_;
+    std::string mesh_;
+    Trust configured_;
+    // The newest of each that is not written yet.
+    std::optional<Trust> trust_;
+    std::map<std::string, wire::SignedTicket> tickets_;  // By the name of the file.
+};
+
+}  // namespace grapevine::stack

@@ -1,0 +1,121 @@
+#include "host/stack/state/saved_state.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "host/stack/services.hpp"
+#include "telemetry/health_codes.hpp"
+
+namespace grapevine::stack {
+
+namespace {
+
+// What decides whether the file is written again.
+NetworkState without_ages(NetworkState state) {
+    for (auto* peers : {&state.known.members, &state.known.gateways}) {
+        for (paths::KnownPeer& peer : *peers)
+            peer.ago = {};
+        std::ranges::sort(*peers, {}, [](const paths::KnownPeer& peer) { return peer.addr.id; });
+    }
+    return state;
+}
+
+NetworkState load_network(const Files& files, const base::EndpointId& self, const MeshConfig& mesh, const Warn& warn) {
+    NetworkState own{self, mesh.mesh, mesh.fabric, {}, {}};
+    auto saved = read_network_file(files, {mesh.started_unix_ms});
+    if (!saved) {
+        if (saved.error().code != base::ErrorCode::not_found)
+            warn(saved.error().message + "; the node starts without it");
+        return own;
+    }
+    const std::string subject = files.subject(kNetworkFile);
+    if (saved->node != self) {
+        warn(subject + ": belongs to node " + saved->node.short_hex() + "; this one starts without it");
+        return own;
+    }
+    own.listened = std::move(saved->listened);
+    own.known = std::move(saved->known);
+    if (saved->mesh != mesh.mesh) {
+        warn(subject + ": knows members of mesh '" + saved->mesh + "'; this node joins '" + mesh.mesh + "' without");
+        own.known.members.clear();
+    }
+    if (saved->fabric != mesh.fabric) own.known.gateways.clear();
+    return own;
+}
+
+}  // namespace
+
+base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings,
+                                      const Files* files, MeshConfig& mesh, const Warn& warn) {
+    auto admission = admission_config(settings, files, {mesh.started_unix_ms}, warn);
+    if (!admission) return tl::unexpected(admission.error());
+    mesh.admission = std::move(*admission);
+    if (const auto checked = services::check_admission(self, mesh); !checked) {
+        if (!settings.authority.empty()) return tl::unexpected(checked.error());
+        warn(checked.error().message + "; this node starts without a ticket");
+        mesh.admission.ticket.clear();
+    }
+    if (files == nullptr) return NetworkState{};
+    NetworkState network = load_network(*files, self, mesh, warn);
+    mesh.known = network.known;
+    return network;
+}
+
+StateWriter::StateWriter(Parts parts, const AdmissionSettings& settings, const NetworkState& loaded,
+                         base::TimePoint now)
+    : parts_(std::move(parts)),
+      admission_{parts_.files, settings.mesh, configured_trust(settings).value_or(Trust{})},
+      written_(without_ages(loaded)),
+      started_(now),
+      written_at_(now) {
+    // New ports at once: the tickets that are given out now name them.
+    if (written_.listened != parts_.sockets()) write_network(now);
+}
+
+void StateWriter::on_event(const Event& event, base::TimePoint now) {
+    if (!due_ && (std::holds_alternative<DirectoryChanged>(event) || std::holds_alternative<FabricReport>(event)))
+        due_ = std::max(now + kWriteAfter, written_at_ + std::min((now - started_) / 10, kPauseMax));
+    if (const auto kept = admission_.keep(event)) judge_admission(*kept, now);
+}
+
+void StateWriter::judge_admission(const base::Status& kept, base::TimePoint now) {
+    if (kept) return void(parts_.health.clear(telemetry::HealthCode::admission_file));
+    due_ = base::earliest(due_, now + kPauseMax);
+    parts_.health.raise(telemetry::HealthCode::admission_file, "",
+                        kept.error().message + "; it is tried again, and until then a restart forgets it", now);
+}
+
+void StateWriter::write_all(base::TimePoint now) {
+    write_network(now);
+    judge_admission(admission_.flush(), now);
+}
+
+void StateWriter::on_deadline(base::TimePoint now) {
+    if (const auto due = next_deadline(); due && *due <= now) write_all(now);
+}
+
+void StateWriter::close(base::TimePoint now) {
+    if (!std::exchange(is_closed_, true)) write_all(now);
+}
+
+void StateWriter::write_network(base::TimePoint now) {
+    due_.reset();
+    const NetworkState state{written_.node, written_.mesh, written_.fabric, parts_.sockets(),
+                             parts_.stack.known_peers(now)};
+    NetworkState bare = without_ages(state);
+    base::Status done;
+    if (bare != written_) {
+        written_at_ = now;
+        done = write_network_file(parts_.files, state, parts_.stack.services()->admission.state().wall(now));
+    }
+    if (done) {
+        written_ = std::move(bare);
+        parts_.health.clear(telemetry::HealthCode::network_file);
+        return;
+    }
+    due_ = now + kPauseMax;
+    parts_.health.raise(telemetry::HealthCode::network_file, {},
+                        done.error().message + "; after a restart this node may not find its mesh", now);
+}
+
+}  // namespace grapevine::stack

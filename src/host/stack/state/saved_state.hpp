@@ -1,0 +1,66 @@
+#pragma once
+
+// What a node takes from its data directory when it starts, and writes there while it runs: its admission
+// (saved_admission.hpp), and its ports and peers (network_file.hpp).
+//
+// Rules for the file `network`
+//  1. A file that is damaged, too long, of a later version or of another node is ignored, and the log says so. From a
+//     file of another mesh, only the ports are used.
+//  2. The file is written when there is a new socket, peer or address. A death, a departure or a changed age does not
+//     cause a write.
+//  3. A change is written after a second. The minimum gap between writes is a tenth of the node's uptime, capped at a
+//     minute. So a new mesh is saved early, and churn costs little.
+//
+// If a file cannot be written, the node keeps running, raises a health issue, and retries every minute.
+
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "host/stack/stack.hpp"
+#include "host/stack/state/files.hpp"
+#include "host/stack/state/network_file.hpp"
+#include "host/stack/state/saved_admission.hpp"
+#include "telemetry/health.hpp"
+
+namespace grapevine::stack {
+
+// Fills in `mesh.admission` and `mesh.known`, by the time `mesh.started_unix_ms`, and returns what the file `network`
+// holds for this node. `files` is null without a data directory. Errors name the setting at fault.
+base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings,
+                                      const Files* files, MeshConfig& mesh, const Warn& warn);
+
+class StateWriter {
+public:
+    static constexpr base::Duration kWriteAfter = std::chrono::seconds(1);
+    static constexpr base::Duration kPauseMax = std::chrono::seconds(60);
+
+    struct Parts {  // All outlive the writer.
+        Files& files;
+        const Stack& stack;
+        telemetry::HealthBoard& health;
+        std::function<std::vector<base::SocketAddr>()> sockets;
+    };
+    // `loaded` is from load_state().
+    StateWriter(Parts parts, const AdmissionSettings& settings, const NetworkState& loaded, base::TimePoint now);
+
+    void on_event(const Event& event, base::TimePoint now);
+    void on_deadline(base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return is_closed_ ? std::nullopt : due_; }
+    // The node is about to leave the mesh. Its peers are written now, and not later, when it knows nobody.
+    void close(base::TimePoint now);
+
+private:
+    void write_all(base::TimePoint now);
+    void judge_admission(const base::Status& kept, base::TimePoint now);
+    void write_network(base::TimePoint now);
+
+    Parts parts_;
+    AdmissionKeeper admission_;
+    NetworkState written_;  // Without ages.
+    base::TimePoint started_, written_at_;
+    std::optional<base::TimePoint> due_;
+    bool is_closed_ = false;
+};
+
+}  // namespace grapevine::stack

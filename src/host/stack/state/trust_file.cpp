@@ -1,0 +1,55 @@
+#include "host/stack/state/trust_file.hpp"
+
+#include <utility>
+
+#include "kernel/wire/digest.hpp"
+#include "kernel/wire/names.hpp"
+
+namespace grapevine::stack {
+
+namespace {
+
+constexpr std::string_view kOpen = "open";
+
+std::string trust_text(const Trust& trust) {
+    if (!trust.authority) return std::string(kOpen);
+    return trust.authority->hex() + (trust.second ? "," + trust.second->hex() : "");
+}
+
+std::optional<Trust> parse_trust(std::string_view text) {
+    if (text == kOpen) return Trust{};
+    const std::size_t comma = text.find(',');
+    const auto first = base::EndpointId::parse(text.substr(0, comma));
+    if (!first || comma == std::string_view::npos)
+        return first ? std::optional(Trust{*first, std::nullopt}) : std::nullopt;
+    const auto second = base::EndpointId::parse(text.substr(comma + 1));
+    return second && *second != *first ? std::optional(Trust{*first, *second}) : std::nullopt;
+}
+
+// Up to `end`, which is taken as well.
+std::string_view take_word(std::string_view& text, char end) {
+    const std::size_t at = text.find(end);
+    const std::string_view word = text.substr(0, at);
+    text.remove_prefix(at == std::string_view::npos ? text.size() : at + 1);
+    return word;
+}
+
+}  // namespace
+
+std::string encode_trust(const KeptTrust& kept) {
+    return kept.mesh + " " + trust_text(kept.configured) + " " + trust_text(kept.now) + "\n";
+}
+
+base::Result<KeptTrust> decode_trust(std::string_view subject, std::string_view text) {
+    std::string_view line = take_word(text, '\n');
+    const auto mesh = wire::parse_name("mesh", take_word(line, ' '));
+    const auto configured = parse_trust(take_word(line, ' '));
+    const auto now = parse_trust(line);
+    if (!mesh || !configured || !now || !text.empty()) {
+        return base::invalid(std::string(subject) +
+                             ": must be one line: a mesh, whom it was configured to trust, and whom it trusts");
+    }
+    return KeptTrust{*mesh, *configured, *now};
+}
+
+}  // namespace grapevine::stack

@@ -1,0 +1,102 @@
+#include <utility>
+
+#include "base/units.hpp"
+#include "host/forward/forwarder.hpp"
+#include "host/host.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+struct CounterName {
+    const char* name;
+    std::uint64_t UdpCounters::* member;
+};
+
+constexpr CounterName kCounterNames[] = {
+    {"udp.gso_batches_sent", &UdpCounters::gso_batches_sent},
+    {"udp.datagrams_sent", &UdpCounters::datagrams_sent},
+    {"udp.bytes_sent", &UdpCounters::bytes_sent},
+    {"udp.gso_batches_received", &UdpCounters::gso_batches_received},
+    {"udp.datagrams_received", &UdpCounters::datagrams_received},
+    {"udp.bytes_received", &UdpCounters::bytes_received},
+    {"udp.read_calls", &UdpCounters::reads},
+    {"udp.send_calls", &UdpCounters::sends},
+    {"udp.gso_batches_deferred", &UdpCounters::deferred},
+    {"udp.dropped_queue", &UdpCounters::dropped_queue},
+    {"udp.dropped_too_large", &UdpCounters::dropped_too_large},
+    {"udp.dropped_unreachable", &UdpCounters::dropped_unreachable},
+    {"udp.dropped_kernel", &UdpCounters::dropped_kernel},
+    {"udp.dropped_truncated", &UdpCounters::dropped_truncated},
+    {"udp.unreachable_hints", &UdpCounters::unreachable_hints},
+};
+
+struct FeatureName {
+    const char* name;
+    bool UdpFeatures::* member;
+};
+
+constexpr FeatureName kFeatureNames[] = {
+    {"udp.sockets_with_gso", &UdpFeatures::gso},
+    {"udp.sockets_with_gro", &UdpFeatures::gro},
+    {"udp.sockets_with_ecn", &UdpFeatures::ecn},
+    {"udp.sockets_with_error_queue", &UdpFeatures::error_queue},
+};
+
+std::uint64_t us_of(base::Duration time) {
+    return static_cast<std::uint64_t>(base::in_us(time));
+}
+
+}  // namespace
+
+std::vector<stack::NamedCounter> Host::own_counters() const {
+    std::vector<stack::NamedCounter> all;
+    const auto sum = [this](const auto& value_of) {
+        std::uint64_t total = 0;
+        for (const Socket& socket : sockets_)
+            total += value_of(*socket.udp);
+        return total;
+    };
+    const UdpCounters beside = side_sockets_.counters();
+    for (const CounterName& counter : kCounterNames)
+        all.push_back({counter.name, beside.*counter.member +
+                                         sum([&](const UdpSocket& udp) { return udp.counters().*counter.member; })});
+    all.push_back({"udp.sockets", sockets_.size()});
+    all.push_back({"udp.side_sockets", side_sockets_.size()});
+    all.push_back({"udp.side_sockets_refused", side_sockets_.refused()});
+    for (const FeatureName& feature : kFeatureNames)
+        all.push_back({feature.name, sum([&](const UdpSocket& udp) { return udp.features().*feature.member; })});
+    all.push_back({"udp.dropped_unroutable", unroutable_});
+    all.push_back({"udp.dropped_relayed_source", relayed_sources_});
+    all.push_back({"faults.dropped_in", fault_counters_.dropped_in});
+    all.push_back({"faults.dropped_out", fault_counters_.dropped_out});
+    all.push_back({"faults.dropped_waiting", fault_counters_.dropped_waiting});
+    all.push_back({"faults.dropped_places", fault_counters_.dropped_places});
+    all.push_back({"faults.delayed", fault_counters_.delayed});
+    for (stack::NamedCounter& counter : relays_->named_counters())
+        all.push_back(std::move(counter));
+    forwarder_->add_counters(all);
+    all.push_back({"loop.turns", runtime_.turns()});
+    all.push_back({"loop.exceptions", runtime_.exceptions()});
+    all.push_back({"host.turns", turns_});
+    all.push_back({"ledger.invariants_broken", stack_->leak_limits().broken() + leak_watch_.leak_limits().broken()});
+    all.push_back({"ledger.invariants_broken_ever",
+                   stack_->leak_limits().broken_ever() + leak_watch_.leak_limits().broken_ever()});
+    all.push_back({"log.lines_suppressed", runtime_.log().suppressed()});
+    all.push_back({"log.lines_lost", runtime_.log().lost()});
+    const LoopLag& lag = runtime_.lag();
+    all.push_back({"loop.slow_turns", lag.slow_turns().seen});
+    all.push_back({"loop.longest_turn_us", us_of(lag.slow_turns().longest)});
+    all.push_back({"loop.pauses", lag.pauses().seen});
+    all.push_back({"loop.longest_pause_us", us_of(lag.pauses().longest)});
+    return all;
+}
+
+std::vector<stack::NamedCounter> Host::named_counters() const {
+    std::vector<stack::NamedCounter> all = own_counters();
+    const auto stack = stack_->named_counters();
+    all.insert(all.end(), stack.begin(), stack.end());
+    return all;
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,56 @@
+#pragma once
+
+// Checks the leak limits (telemetry/leak_limits.hpp) of a node's timers, watches and clients, and of the process's
+// descriptors, sockets and threads. It raises a health issue if one of these, or one of the stack's own, is exceeded.
+//
+// The checks run in turns that happen anyway. Only an unreported breach needs a timer.
+
+#include <deque>
+#include <functional>
+#include <optional>
+
+#include "host/stack/stack_types.hpp"
+#include "platform/loop/process_ledger.hpp"
+#include "platform/loop/runtime.hpp"
+#include "telemetry/health.hpp"
+#include "telemetry/leak_limits.hpp"
+#include "telemetry/ledger.hpp"
+#include "telemetry/recorder.hpp"
+
+namespace grapevine::io {
+
+class LeakWatch {
+public:
+    // `runtime`, `node`, the node's own ledger, and `recorder`, which may be null, outlive this. `wake` makes a turn of
+    // the node.
+    LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
+              std::function<void()> wake);
+    ~LeakWatch();
+    LeakWatch(const LeakWatch&) = delete;
+    LeakWatch& operator=(const LeakWatch&) = delete;
+
+    // Once a turn; most calls cost a comparison.
+    void check();
+    // What check() found, one after the other.
+    std::optional<stack::Event> poll_event();
+
+    // Of node, loop and process together.
+    [[nodiscard]] telemetry::Census census() const;
+    [[nodiscard]] telemetry::Allowances allowances() const;
+    [[nodiscard]] const telemetry::LeakLimits& leak_limits() const { return leak_limits_; }
+
+private:
+    Runtime& runtime_;
+    const telemetry::Ledger& node_;
+    telemetry::Recorder* recorder_;
+    std::function<void()> wake_;
+    ProcessLedgerEntry ledger_entry_{telemetry::Kind::node};
+    telemetry::LeakLimits leak_limits_;
+    std::deque<stack::Event> events_;
+    std::optional<TaskId> timer_;
+};
+
+// A broken invariant is an issue until it is kept again; anything else is none.
+void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
+
+}  // namespace grapevine::io

@@ -1,0 +1,50 @@
+#pragma once
+
+// A node's clock, recorder and exporter. It is created before the rest of the node, so that the first span can begin.
+// The exporter starts once the node's identity is known.
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "host/stack/stack_types.hpp"
+#include "host/telemetry/exporter.hpp"
+#include "host/telemetry/otel_environment.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/loop/wall_clock.hpp"
+#include "telemetry/recorder.hpp"
+#include "telemetry/resource.hpp"
+
+namespace grapevine::io {
+
+class NodeTelemetry {
+public:
+    // Says the environment's warnings to the log. Without an endpoint nothing is recorded.
+    NodeTelemetry(Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset);
+    ~NodeTelemetry();
+    NodeTelemetry(const NodeTelemetry&) = delete;
+    NodeTelemetry& operator=(const NodeTelemetry&) = delete;
+
+    [[nodiscard]] telemetry::Recorder& recorder() { return recorder_; }
+    [[nodiscard]] const WallClock& clock() const { return clock_; }
+
+    // `collect` is called in later turns, until stop() is done. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES win over
+    // what `resource` says.
+    void start_export(telemetry::Resource resource, Exporter::Collect collect);
+    // At the end of each turn of the node.
+    void poke();
+    // Sends the last; `done` is called once, in a later turn, at the latest after `limit`.
+    void stop(base::Duration limit, std::function<void()> done);
+
+    // "telemetry.spans_recorded" and so on, and the exporter's.
+    [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
+
+private:
+    Runtime& runtime_;
+    ExportConfig config_;
+    WallClock clock_;
+    telemetry::Recorder recorder_;
+    std::unique_ptr<Exporter> exporter_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,1 @@
+grapevine_layer(broadcast DEPENDS kernel_wire telemetry)

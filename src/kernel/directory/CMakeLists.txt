@@ -1,0 +1,1 @@
+grapevine_layer(directory DEPENDS kernel_wire telemetry)

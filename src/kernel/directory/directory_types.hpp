@@ -1,0 +1,320 @@
+#pragma once
+
+// The types of the directory: its settings, its entries and its effects.
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "base/token_bucket.hpp"
+#include "base/trace_context.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::directory {
+
+enum class Cause : std::uint8_t;
+class SignedMessagePool;
+
+// Gives the trace context that a signed message of this node carries: it is signed with the rest, so it is asked for
+// just before. `about`: the accused, or this node itself. What the directory does never depends on it.
+class Contexts {
+public:
+    virtual ~Contexts() = default;
+    virtual base::TraceContext signed_message(Cause cause, const base::EndpointId& about) = 0;
+};
+
+// Says whether the author of a digest may be in this mesh, by what it shows of itself. Asked last, when the signature
+// holds; whom it stops admitting, its owner tells by Directory::expel().
+class Admission {
+public:
+    virtual ~Admission() = default;
+    virtual bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) = 0;
+};
+
+// Hears what the directory takes for true, in the bytes that were signed: messages of others that it accepted, and its
+// own. What the directory does never depends on it.
+class Witness {
+public:
+    virtual ~Witness() = default;
+    // `about`: whose entry it concerns, the author of a digest or the accused of an accusation.
+    virtual void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) = 0;
+};
+
+using base::RateLimit;  // Of signed messages.
+
+struct Config {
+    std::string mesh;
+    std::string type;
+    // Wall time of the start: a restarted node's signed messages are newer than those of its earlier incarnation
+    // without any state on disk. Where the clock went back, the node jumps above its old number.
+    base::WallTime started;
+    wire::Release release{};  // Of the program, as the digests say it.
+
+    base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
+    base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
+    // by_links: this node refreshes its digest only where that is needed. Else always.
+    wire::Upkeep upkeep = wire::Upkeep::by_links;
+    // Between two probes of a random member (probes.hpp). Each costs a handshake: at this pace, a tenth of the bytes
+    // that probing the neighbours costs.
+    base::Duration probe_interval = std::chrono::seconds(60);
+    // Between two syncs with a neighbour, while the directory is inconsistent. Our own choice.
+    base::Duration sync_period = std::chrono::seconds(2);
+    // A refresh comes between 0.9 and 1.0 of staleness / refreshes: three of them, and time for the last to arrive, fit
+    // into the window, and as few as that allows, since each wakes the whole mesh.
+    double refreshes = 3.15;
+    double load_change = 0.05;                                        // Of the budget: what is worth saying at once.
+    base::Duration urgent_interval = std::chrono::milliseconds(500);  // Least time between refutations.
+
+    // Lifeguard (Dadgar, Phillips, Currey 2018), section IV-B: the timeout falls from max to min with the logarithm of
+    // the number of independent accusers, and is min from `suspicion_accusers` on. 2.5 s leave a wrongly accused node
+    // several round trips over lossy links; our own choice.
+    base::Duration suspicion_max = std::chrono::milliseconds(2500);
+    base::Duration suspicion_min = std::chrono::seconds(1);
+    std::size_t suspicion_accusers = 3;
+    // The timeout if all neighbours that the accused names accuse it, and they are suspicion_accusers or more.
+    base::Duration suspicion_unanimous = std::chrono::milliseconds(500);
+    std::size_t suspicions_max = 4096;
+    base::Duration grace = std::chrono::seconds(5);  // After a refutation, accusers count half. Our own choice.
+
+    // Shared by the nodes of one process, outlives them; null: every signature is verified here.
+    base::VerificationMemo* verified = nullptr;
+    SignedMessagePool* signed_messages = nullptr;  // The same; null: the directory has a pool of its own.
+    Contexts* contexts = nullptr;                  // Outlives the directory; null: no signed message carries a context.
+    Admission* admission = nullptr;                // The same; null: everybody may be in the mesh.
+    Witness* witness = nullptr;                    // The same; null: nobody hears.
+
+    std::size_t entries_max = 16384;
+    std::size_t tombstones_max = 16384;
+    std::size_t deaths_max = 256;     // History kept for display.
+    std::size_t forwards_max = 4096;  // Signed messages learned by sync that wait to be broadcast.
+    std::size_t forwards_per_batch = 32;
+    base::Duration forward_interval = std::chrono::milliseconds(50);
+    RateLimit digests_per_signer{10, 20};
+    RateLimit accusations_per_signer{8, 64};
+    RateLimit contests{8, 32};  // Signed messages against zombies offered by sync peers.
+};
+
+// Members up to which a mesh counts as small: a digest from each to each, every ten seconds, costs next to nothing.
+inline constexpr std::size_t kSmallMeshMax = 32;
+// Who follows the mesh through this node.
+enum class Observers : std::uint8_t { none, some };
+
+inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
+// Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
+inline constexpr std::size_t kUnverifiedAccusationsMax = 2 * kAccusersMax;
+inline constexpr std::size_t kProofBytesMax =
+    1280;  // Of a leaving signed message, with a ticket, kept with its tombstone.
+// How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
+inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
+
+// How a signed message came, and how an entry is known.
+enum class Source : std::uint8_t {
+    self,
+    gossip,
+    sync,       // From a sync peer: new to this part of the mesh, so it is broadcast on.
+    bootstrap,  // From a sync peer while this node was a newcomer: the mesh knows it already.
+};
+std::string_view name(Source source);
+
+enum class RemovalCause : std::uint8_t { left, died, stale, displaced, expelled, unlisted };
+std::string_view name(RemovalCause cause);
+
+// refreshed: nothing but sequence, counters and load. restarted: by its own report.
+enum class Change : std::uint8_t { refreshed, changed, restarted };
+
+// Why a signed message was refused. The first six mirror wire::SignedMessageFault.
+enum class Refusal : std::uint8_t {
+    malformed,
+    oversized,
+    unknown_version,
+    unknown_kind,
+    bad_signature,
+    bad_name,
+    other_mesh,
+    duplicate,          // The very signed message that is known already.
+    not_newer,          // A digest at or below the known sequence.
+    other_incarnation,  // The same, said by a neighbour of itself, while the known one is of another incarnation of it.
+    after_removal,      // A digest at or below the sequence with which the entry was removed.
+    own_echo,           // This node's own message, echoed back.
+    self_accusation,    // Somebody accuses itself.
+    unknown_accuser,
+    unknown_accused,
+    stale_accusation,  // About a sequence that the accused has moved on from.
+    implausible,       // Claims a sequence of ours that we cannot have used.
+    rate_limited,
+    directory_full,
+    suspicions_full,
+    not_admitted,  // The author may not be in this mesh, or not any more.
+    no_standing,   // An accusation by somebody who is no neighbour of the accused, soon after a refutation.
+    count_,
+};
+inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
+std::string_view name(Refusal refusal);
+
+// Whether gossip should pass a signed message on.
+enum class ValidationResult : std::uint8_t {
+    good,
+    doubtful,    // Useless here, but honest nodes send some: of somebody unknown or gone, or of a later release.
+    superseded,  // A digest of which a newer one is known. In an overloaded mesh these would crowd out the news.
+    junk,        // Forged, for another mesh, or beyond its author's limit.
+};
+
+struct Accuser {
+    base::EndpointId id;
+    wire::AccusationReason reason = wire::AccusationReason::silent;
+    wire::AccusationPhase phase = wire::AccusationPhase::suspected;
+    friend bool operator==(const Accuser&, const Accuser&) = default;
+};
+
+// One line of `ls`.
+struct Row {
+    std::string name;
+    base::EndpointId id;
+    std::string mesh;
+    std::string type;
+    std::vector<wire::TransportAddr> addrs;
+    std::vector<base::EndpointId> neighbors;
+    wire::Load load;
+    wire::Sequence sequence;
+    std::uint64_t started_unix_ms = 0;
+    std::uint64_t messages_sent = 0;
+    std::uint64_t messages_received = 0;
+    wire::Release release{};
+    std::vector<std::string> services{};
+    base::Duration age{};  // Since the last digest, by this node's monotonic clock; zero for this node itself.
+    Source known_by = Source::gossip;
+    std::vector<Accuser> suspected_by;
+    bool is_cut_off = false;  // Nobody whom this node can hear vouches for it.
+    friend bool operator==(const Row&, const Row&) = default;
+};
+
+// A removal that was not a graceful leave, kept for display.
+struct Death {
+    base::EndpointId id;
+    std::string name;
+    RemovalCause cause = RemovalCause::died;
+    base::TimePoint at;
+    std::vector<Accuser> accusers;
+    friend bool operator==(const Death&, const Death&) = default;
+};
+
+// Why a signed message is broadcast.
+enum class Cause : std::uint8_t {
+    passed_on,  // Another node's message, or a repetition of our own.
+    first,      // Of this node itself; see own_digest.hpp.
+    change,
+    refresh,
+    urgent,
+    leaving,
+    accusation,  // Of a neighbour.
+    confirmation,
+};
+std::string_view name(Cause cause);
+
+// Broadcast these bytes to the mesh, exactly as they are.
+struct BroadcastSignedMessage {
+    base::Bytes envelope;
+    Cause cause = Cause::passed_on;
+    base::TraceContext context{};  // As Contexts gave it.
+    friend bool operator==(const BroadcastSignedMessage&, const BroadcastSignedMessage&) = default;
+};
+struct EntryAdded {
+    base::EndpointId id;
+    Source source = Source::gossip;
+    friend bool operator==(const EntryAdded&, const EntryAdded&) = default;
+};
+struct EntryUpdated {
+    base::EndpointId id;
+    Source source = Source::gossip;
+    Change change = Change::refreshed;
+    friend bool operator==(const EntryUpdated&, const EntryUpdated&) = default;
+};
+struct EntryRemoved {
+    base::EndpointId id;
+    RemovalCause cause = RemovalCause::stale;
+    std::vector<Accuser> accusers;           // Only of the dead.
+    std::vector<wire::TransportAddr> addrs;  // Where it last was, for whoever remembers peers.
+    std::string name;                        // As it was called until now.
+    friend bool operator==(const EntryRemoved&, const EntryRemoved&) = default;
+};
+struct Suspected {
+    base::EndpointId accused;
+    Accuser accuser;
+    friend bool operator==(const Suspected&, const Suspected&) = default;
+};
+enum class Refutation : std::uint8_t { newer_digest, heard_directly, withdrawn };
+// A suspicion ended well.
+struct Refuted {
+    base::EndpointId accused;
+    Refutation by = Refutation::newer_digest;
+    friend bool operator==(const Refuted&, const Refuted&) = default;
+};
+// Somebody thinks that this node is dead; it has been, or is about to be, refuted.
+struct SelfAccused {
+    Accuser accuser;
+    friend bool operator==(const SelfAccused&, const SelfAccused&) = default;
+};
+// A signed message was refused. `from` is the neighbour that handed it on, not necessarily its author.
+struct Refused {
+    base::EndpointId from;
+    Refusal refusal = Refusal::malformed;
+    friend bool operator==(const Refused&, const Refused&) = default;
+};
+
+// Begin a directory exchange with the member, and tell Directory::on_member_answered() when it shows life.
+struct ProbeMember {
+    base::EndpointId id;
+    friend bool operator==(const ProbeMember&, const ProbeMember&) = default;
+};
+// Begin a directory exchange with the neighbour: this node seems to have missed something.
+struct CompareWith {
+    base::EndpointId neighbor;
+    friend bool operator==(const CompareWith&, const CompareWith&) = default;
+};
+
+using Effect = std::variant<BroadcastSignedMessage, EntryAdded, EntryUpdated, EntryRemoved, Suspected, Refuted,
+                            SelfAccused, Refused, ProbeMember, CompareWith>;
+using Effects = std::vector<Effect>;
+
+struct Counters {
+    std::array<std::uint64_t, kRefusals> refused{};
+    std::uint64_t accepted = 0;
+    std::uint64_t emitted_first = 0;
+    std::uint64_t emitted_change = 0;
+    std::uint64_t emitted_refresh = 0;
+    std::uint64_t emitted_urgent = 0;  // Refutations and jumps.
+    std::uint64_t refutations = 0;     // Accusations against this node that were answered.
+    std::uint64_t sequence_jumps = 0;
+    std::uint64_t accusations_made = 0;
+    std::uint64_t accusations_dropped = 0;  // suspicions_max reached.
+    std::uint64_t confirmations_made = 0;
+    std::uint64_t contests_made = 0;
+    std::uint64_t died = 0;
+    std::uint64_t left = 0;
+    std::uint64_t stale = 0;
+    std::uint64_t displaced = 0;
+    std::uint64_t expelled = 0;
+    std::uint64_t unlisted = 0;
+    std::uint64_t returned = 0;  // Entries that came back from the dead.
+    std::uint64_t forwarded = 0;
+    std::uint64_t forwards_spared = 0;   // The mesh had it already.
+    std::uint64_t forwards_dropped = 0;  // forwards_max reached.
+    std::uint64_t tombstones_displaced = 0;
+    std::uint64_t orphans_displaced = 0;
+    std::uint64_t surveys = 0;
+    std::uint64_t probes = 0;       // Of members that are cut off, and of random ones.
+    std::uint64_t comparisons = 0;  // With neighbours, while the directory is inconsistent.
+
+    [[nodiscard]] std::uint64_t operator[](Refusal refusal) const { return refused[static_cast<std::size_t>(refusal)]; }
+    friend bool operator==(const Counters&, const Counters&) = default;
+};
+
+}  // namespace grapevine::directory

@@ -1,0 +1,104 @@
+#pragma once
+
+// This node's own digest, and when it is broadcast.
+//
+//  1. A refutation, new addresses and the first neighbour are urgent. They wait only for urgent_interval since the last
+//     urgent digest, so that nobody can make this node flood the mesh.
+//  2. Other changes of neighbours are coalesced for change_interval(). In a large mesh, a node that has only gained
+//     neighbours waits for up to gain_wait(), so that a mass join costs one digest for each node.
+//  3. A change of load waits for a random time that grows with the mesh, so that a node gets at most
+//     kLoadDigestsPerSecond such digests a second from its whole mesh.
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/ids.hpp"
+#include "base/rng.hpp"
+#include "base/time.hpp"
+#include "kernel/directory/directory_types.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::directory {
+
+enum class Occasion : std::uint8_t { first, change, refresh, urgent, leaving };
+
+inline constexpr std::int64_t kLoadDigestsPerSecond = 2;
+
+enum class Reporting : std::uint8_t { on_change, regular };  // Of the load and the counters.
+
+class OwnDigest {
+public:
+    OwnDigest(const Config& config, const base::SecretKey& key, base::Rng& rng);
+
+    void start(base::TimePoint now);
+    // Own facts. Addresses and neighbours count when they differ from what is known; the load when it moved by
+    // load_change of the budget since it was last said, or the CPU time has doubled or halved (from less than 10
+    // millicores, only a fall to a third counts); counters never.
+    void set_addrs(std::vector<wire::TransportAddr> addrs);
+    void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
+    void set_load(const wire::Load& load, base::TimePoint now);
+    // For a while, gains do not wait either.
+    void begin_repairs(base::TimePoint now) { repairs_until_ = now + config_.staleness / 2; }
+    void set_observers(Observers observers);
+    void set_reporting(Reporting reporting, base::TimePoint now);
+    void set_members(std::size_t members) { members_ = static_cast<std::int64_t>(members); }
+    // Others learn of it with the next refresh. If it is taken back before that, nothing is said.
+    void set_upkeep(wire::Upkeep upkeep, base::TimePoint now);
+    void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
+    // Urgent: without the new one this node may be put out.
+    void set_ticket(base::Bytes ticket);
+    void set_services(std::vector<std::string> services);
+    void set_holdings(const wire::Holdings& holdings);
+
+    void want_urgent() { urgent_ = true; }
+    // The next sequence will be above `heard`. False when that is impossible.
+    bool jump_above(wire::Sequence heard);
+
+    // Why to speak now, if there is a reason.
+    [[nodiscard]] std::optional<Occasion> due(base::TimePoint now) const;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    // Signs the digest with a new sequence. After Occasion::leaving nothing is said any more.
+    wire::SignedMessage speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now);
+
+    [[nodiscard]] wire::Sequence sequence() const { return wire::Sequence{next_sequence_ - 1}; }
+    [[nodiscard]] const std::vector<base::EndpointId>& neighbors() const { return digest_.neighbors; }
+    [[nodiscard]] const wire::Digest& digest() const { return digest_; }
+    [[nodiscard]] base::Duration change_interval() const;
+    [[nodiscard]] base::Duration gain_wait() const;  // Zero in a small mesh, else 40 % of the staleness, 12 s at most.
+    [[nodiscard]] bool speaks() const { return phase_ == Phase::speaking; }
+
+private:
+    enum class Phase : std::uint8_t { before, speaking, left };
+
+    [[nodiscard]] std::optional<base::TimePoint> change_at() const;
+    [[nodiscard]] std::optional<base::TimePoint> again_at() const;
+    [[nodiscard]] bool load_moved(const wire::Load& load) const;
+    [[nodiscard]] base::Duration refresh_interval();
+
+    const Config& config_;
+    const base::SecretKey& key_;
+    base::Rng& rng_;
+    Phase phase_ = Phase::before;
+    wire::Digest digest_;
+    wire::Load said_load_;
+    std::uint64_t next_sequence_;
+    bool first_ = true;
+    bool changed_ = false;
+    bool urgent_ = false;
+    base::TimePoint started_;
+    base::TimePoint change_after_;
+    base::TimePoint urgent_after_;
+    std::optional<base::TimePoint> gained_at_;  // A neighbour, which is not said yet.
+    double gain_share_ = 1.0;                   // Of gain_wait().
+    base::TimePoint repairs_until_ = base::TimePoint::min();
+    std::optional<base::TimePoint> refresh_at_;
+    std::optional<base::TimePoint> load_at_;
+    std::optional<base::TimePoint> repeat_at_;  // The end of refreshes is said twice: who misses it drops this node.
+    std::optional<base::TimePoint> report_at_;  // While reporting is regular.
+    wire::Upkeep upkeep_;                       // Of the next digest.
+    std::int64_t members_ = 1;
+};
+
+}  // namespace grapevine::directory

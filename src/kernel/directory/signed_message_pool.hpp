@@ -1,0 +1,45 @@
+#pragma once
+
+// The verified signed messages that directories hold. The nodes of one loop share a pool, so that a digest which
+// reaches all of them is verified, decoded and stored once. A signed message lives as long as somebody holds it.
+//
+// Not thread-safe. The pool outlives everything that it hands out.
+
+#include <cstddef>
+#include <memory>
+#include <unordered_map>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/directory/fingerprint.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::directory {
+
+struct PooledSignedMessage : wire::SignedMessage {
+    FingerprintSum hash;  // Of a digest.
+};
+// style: allow shared_ptr, because the owners are the directories of all nodes that share the pool.
+using SignedMessageRef = std::shared_ptr<const PooledSignedMessage>;
+
+class SignedMessagePool {
+public:
+    SignedMessagePool() = default;
+    SignedMessagePool(const SignedMessagePool&) = delete;
+    SignedMessagePool& operator=(const SignedMessagePool&) = delete;
+
+    // As wire::open_signed_message(), unless the pool has the very same bytes.
+    tl::expected<SignedMessageRef, wire::SignedMessageError> open(base::ByteView envelope,
+                                                                  base::VerificationMemo* memo);
+    // One that was just signed here.
+    SignedMessageRef add(wire::SignedMessage signed_message);
+    [[nodiscard]] std::size_t size() const { return held_.size(); }
+
+private:
+    // By the first half of the signature. Never iterated.
+    std::unordered_map<base::MessageId, SignedMessageRef::weak_type, base::IdHash> held_;
+    SignedMessageRef last_;  // Gossip asks for a signed message's merit just before it delivers it.
+};
+
+}  // namespace grapevine::directory

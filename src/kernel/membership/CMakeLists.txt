@@ -1,0 +1,1 @@
+grapevine_layer(membership DEPENDS kernel_wire telemetry)

@@ -1,0 +1,304 @@
+#pragma once
+
+// HyParView (Leitão, Pereira, Rodrigues: "HyParView: a membership protocol for reliable gossip-based broadcast", DSN
+// 2007), compatible with iroh-gossip 0.101. A node has a small, symmetric *active view* of neighbours, and a larger
+// *passive view* of peers from which it replaces them.
+//
+// It is sans-IO: inputs take `now` and append effects. No input fails; a peer's fault is counted.
+//
+// Where iroh departs from the paper, we follow iroh:
+// - A ForwardJoin that ends here sends Neighbor to the newcomer, which becomes active only when it answers. So an
+//   unreachable newcomer never takes a slot.
+// - Neighbor and Join are answered with Neighbor.
+// - An evicted peer first gets a ShuffleReply, so that it does not run out of contacts.
+// - A peer that is not active after any message but Disconnect is disconnected.
+//
+// Differences from iroh, all compatible on the wire:
+// - Every request ends with an answer, a refusal, a lost connection or a timeout. iroh keeps some requests for ever,
+//   and they then block rejoining and refilling.
+// - A late answer lengthens the timeout, and prompt ones shorten it again. Otherwise a node on a slow link dials one
+//   passive peer after another, and the handshakes make the link slower still.
+// - A peer with a pending Neighbor request is not disconnected for its other messages.
+// - While the view is not full, passive peers are retried with backoff, so an isolated node recovers by itself.
+// - A high-priority Neighbor counts as low priority within parting_hold after a Disconnect to or from that peer. The
+//   two have probably crossed, and obeying it would make evictions echo through the overlay for ever.
+// - A neighbour is *settled* after settled_after. If we evict one, or it evicts us, we invite it back for a while with
+//   low priority, and the view may grow to active_view_max for it. iroh detects a death only after 30 s, so ours may be
+//   its only live link. Nobody is settled during a mass join.
+// - The answer to our request is confirmed with another Neighbor. Until then iroh counts us as pending, and it refills
+//   nothing while neighbours and pending peers reach its capacity.
+// - A ShuffleReply triggers a request only if there is no neighbour, because every refusal brings one.
+// - A node that has been in the topic for walk_end_after, and has room up to active_view_max, ends a newcomer's random
+//   walk, so that nobody is evicted. Where deaths are detected late, longer walks could evict the last live link. The
+//   mass join of a new swarm spreads as in the paper.
+// - A walk that cannot continue ends here instead of vanishing. Walks are cut to our own length. A message that names
+//   this node as the newcomer or the origin is refused.
+// - Eviction is not purely random (eviction.hpp). Each host has a budget of joins and forwarded walks
+//   (base/strangers.hpp). A peer over it is sent other contacts and disconnected.
+// - With Growth::by_owner, a contact with room up to active_view_max accepts a newcomer, names a few peers, and starts
+//   no walk. A full one starts a single walk, because each walk in a full overlay ends with an eviction. The owner
+//   knows all members, and fills the view with ask_for_room; the refill timer serves only a node without neighbours.
+// - All tables and peer data are bounded; see the limits below and in views.hpp.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "base/bounded.hpp"
+#include "base/ids.hpp"
+#include "base/rng.hpp"
+#include "base/strangers.hpp"
+#include "base/timeout.hpp"
+#include "kernel/membership/eviction.hpp"
+#include "kernel/membership/views.hpp"
+#include "kernel/wire/gossip.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::membership {
+
+using base::Duration;
+using base::TimePoint;
+using namespace std::chrono_literals;
+
+// Unanswered Neighbor messages at a time. Full: one that a walk caused is given up, and counted.
+inline constexpr std::size_t kRequestsMax = 64;
+// Peers taken from one Shuffle or ShuffleReply (iroh sends 8), and given in a reply: more is ignored and counted.
+inline constexpr std::size_t kShuffleTakenMax = 16;
+// Peers with whom a Disconnect was exchanged lately. Full: the oldest is forgotten.
+inline constexpr std::size_t kPartedMax = 32;
+// Settled neighbours that are to be asked back. Full: the oldest is forgotten.
+inline constexpr std::size_t kFormerMax = 16;
+// Requests that timed out, and whose answers may still come. Full: the oldest is forgotten.
+inline constexpr std::size_t kOverdueMax = 16;
+
+// How a newcomer gets further neighbours.
+enum class Growth : std::uint8_t { by_walks, by_owner };
+// What a peer that is asked for room does if it has little.
+enum class Asking : std::uint8_t {
+    polite,     // It refuses if it has more neighbours than its capacity. iroh passes the request on.
+    insisting,  // It goes up to active_view_max.
+};
+
+struct Config {
+    Growth growth = Growth::by_walks;
+    std::size_t active_view_capacity = 5;        // Paper, section 5.1. Below it we look for neighbours.
+    std::size_t active_view_max = 7;             // Ours: with former neighbours taken back. At least the capacity.
+    std::size_t passive_view_capacity = 30;      // Paper, section 5.1.
+    wire::Ttl active_random_walk_length{6};      // Paper, section 5.1 (ARWL).
+    wire::Ttl passive_random_walk_length{3};     // Paper, section 5.1 (PRWL).
+    wire::Ttl shuffle_random_walk_length{6};     // iroh; the paper names none of its own.
+    std::size_t shuffle_active_view_count = 3;   // Paper, section 5.1 (ka).
+    std::size_t shuffle_passive_view_count = 4;  // Paper, section 5.1 (kp).
+    Duration shuffle_interval = 60s;             // iroh, where it is a guess.
+    double shuffle_jitter = 0.1;                 // Ours: nodes started together do not shuffle together.
+    Duration neighbor_request_timeout = 500ms;   // iroh, where it is a guess.
+    Duration request_timeout_max = 5s;           // Ours: after late answers.
+    Duration answer_hold = 5s;                   // Ours: one answer to Neighbor a peer in this time; ends ping-pong.
+    // Ours: a peer that dropped us and lives is replaced at once only while fewer neighbours than this are left, or
+    // while few passive peers are known (a small swarm or a newcomer); else the refill timer does it. During a mass
+    // join replacing at once doubles the evictions, and the overlay is whole in any case.
+    std::size_t refill_at_once_below = 2;
+    std::size_t refill_at_once_passive_below = 10;
+    Duration refill_interval_min = 2s;   // Ours: first retry while below capacity,
+    Duration refill_interval_max = 60s;  // doubling up to this: a refused dial costs a handshake.
+    Duration settled_after = 2s;         // Ours: a neighbour for so long is asked back after an eviction,
+    Duration take_back_after = 100ms;    // when it has had about a round trip to find another one,
+    Duration take_back_interval = 5s;    // and again, or after it dropped us, in this interval,
+    std::size_t take_back_tries = 20;    // so often: longer than iroh takes to notice that its neighbours are dead.
+    Duration walk_end_after = 30s;       // Ours: in the topic for so long, a node with room ends newcomers' walks.
+    Duration parting_hold = 1s;          // Ours: how long a Disconnect is remembered, a few round trips.
+    // From where a connected peer sends. Empty, or no answer: it has no budget, and all such are of one network.
+    std::function<std::optional<base::SocketAddr>(const EndpointId&)> source_of{};
+};
+
+enum class DownReason : std::uint8_t {
+    connection_closed,  // The connection ended or could not be made.
+    disconnected,       // The peer dropped us but lives.
+    left,               // The peer said that it quits.
+    evicted,            // We dropped it to make room.
+    quit,               // We quit.
+};
+
+struct SendMembership {
+    EndpointId to;
+    wire::MembershipMessage message;
+    friend bool operator==(const SendMembership&, const SendMembership&) = default;
+};
+// This topic no longer needs the connection.
+struct DisconnectPeer {
+    EndpointId peer;
+    friend bool operator==(const DisconnectPeer&, const DisconnectPeer&) = default;
+};
+struct NeighborUp {
+    EndpointId peer;
+    wire::Priority priority;  // Low: it only fills the view.
+    friend bool operator==(const NeighborUp&, const NeighborUp&) = default;
+};
+struct NeighborDown {
+    EndpointId peer;
+    DownReason reason;
+    friend bool operator==(const NeighborDown&, const NeighborDown&) = default;
+};
+// What a peer, or somebody about it, says of its addresses; unverified. At most kPeerDataBytesMax, never empty.
+struct PeerDataLearned {
+    EndpointId peer;
+    wire::PeerData data;
+    friend bool operator==(const PeerDataLearned&, const PeerDataLearned&) = default;
+};
+// The last neighbour is gone: whoever knows seeds joins again. Not emitted at the start nor on quit.
+struct Isolated {
+    friend bool operator==(const Isolated&, const Isolated&) = default;
+};
+// The first neighbour is there, at the start or after Isolated.
+struct Rejoined {
+    friend bool operator==(const Rejoined&, const Rejoined&) = default;
+};
+using Effect =
+    std::variant<SendMembership, DisconnectPeer, NeighborUp, NeighborDown, PeerDataLearned, Isolated, Rejoined>;
+using Effects = std::vector<Effect>;
+
+inline constexpr std::size_t kMessageKinds = std::variant_size_v<wire::MembershipMessage>;
+
+struct Counters {
+    std::array<std::uint64_t, kMessageKinds> received{};  // By wire::MembershipMessage index.
+    std::array<std::uint64_t, kMessageKinds> sent{};
+    std::uint64_t refused_own_id = 0;         // A message from us, or that names us as newcomer or origin.
+    std::uint64_t refused_data_oversize = 0;  // PeerData over kPeerDataBytesMax; the rest of the message is used.
+    std::uint64_t refused_list_excess = 0;    // Peers beyond kShuffleTakenMax in one message.
+    std::uint64_t refused_requests_full = 0;  // Neighbor messages not sent: kRequestsMax.
+    std::uint64_t refused_view_full = 0;      // Low-priority Neighbor without room, as the paper wants.
+    std::uint64_t refused_rate = 0;           // Joins and walks beyond the budget of their host.
+    std::uint64_t passive_replaced = 0;       // Entries of a full passive view that gave way.
+    std::uint64_t request_timeouts = 0;
+    std::uint64_t evictions = 0;       // Active peers that gave way.
+    std::uint64_t take_backs = 0;      // Requests to former neighbours.
+    std::uint64_t strangers_told = 0;  // Peers that took us for a neighbour.
+    std::uint64_t isolations = 0;
+};
+
+class HyParView {
+public:
+    HyParView(const EndpointId& self, const Config& config, base::Rng& rng, telemetry::Ledger& ledger);
+
+    // Our own data changed: it rides on every later message. Neighbours learn it with the next Neighbor or Shuffle.
+    void set_own_data(wire::PeerData data) { own_data_ = std::move(data); }
+    void join(const std::vector<EndpointId>& peers, TimePoint now, Effects& out);
+    // Asks a peer to become a neighbour even if its view is at capacity; nobody is evicted. On the wire it is a
+    // ForwardJoin that names this node: the peer's Neighbor is the answer.
+    void ask_for_room(const EndpointId& peer, Asking asking, TimePoint now, Effects& out);
+    void on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now, Effects& out);
+    // The connection closed or a dial failed.
+    void on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out);
+    // A peer that is not active sent a broadcast: it believes that we are neighbours. It is told otherwise, rarely.
+    void on_stray_broadcast(const EndpointId& peer, TimePoint now, Effects& out);
+    // Says goodbye to all neighbours and forgets everything but the counters.
+    void quit(TimePoint now, Effects& out);
+
+    void on_deadline(base::Now now, Effects& out);
+    [[nodiscard]] std::optional<TimePoint> next_deadline() const;
+
+    [[nodiscard]] const std::vector<EndpointId>& active() const { return views_.active().items(); }
+    [[nodiscard]] const std::vector<EndpointId>& passive() const { return views_.passive().items(); }
+    [[nodiscard]] bool is_active(const EndpointId& peer) const { return views_.is_active(peer); }
+    // True while this topic has a use for a connection to the peer: it is active or asked to be.
+    [[nodiscard]] bool wants(const EndpointId& peer) const;
+    // In the topic for walk_end_after: the joins of a common start are over.
+    [[nodiscard]] bool of_standing(TimePoint now) const;
+    // The network that floods this node with newcomers, if fewer than half of the places are held by others.
+    [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;
+    [[nodiscard]] std::size_t requests() const { return requests_.size(); }
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+
+private:
+    // Why a Neighbor is out. An answer needs none in return: the mark only swallows one that comes anyway.
+    enum class RequestKind : std::uint8_t { ask, refill, answer };
+    struct Request {
+        EndpointId peer;
+        base::Timeout timeout;
+        RequestKind kind;
+        TimePoint sent;
+    };
+    struct Parted {
+        EndpointId peer;
+        TimePoint until;
+    };
+    struct Former {
+        EndpointId peer;
+        TimePoint ask_at;
+        std::size_t tries;
+    };
+    enum class Reply { yes, no };
+    enum class Taken { yes, no };
+    enum class Parting { alive, quitting };
+
+    void on(const EndpointId& from, const wire::Join& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, const wire::ForwardJoin& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, const wire::Shuffle& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, const wire::ShuffleReply& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, const wire::Neighbor& message, TimePoint now, Effects& out);
+    void on(const EndpointId& from, const wire::Disconnect& message, TimePoint now, Effects& out);
+
+    void send(const EndpointId& to, wire::MembershipMessage message, Effects& out);
+    // False: one is under way already, or too many are.
+    bool add_request(const EndpointId& to, RequestKind kind, TimePoint now);
+    void send_neighbor(const EndpointId& to, wire::Priority priority, RequestKind kind, TimePoint now, Effects& out);
+    void send_disconnect(const EndpointId& to, Parting parting, TimePoint now, Effects& out);
+    void send_shuffle_reply(const EndpointId& to, std::size_t count, Effects& out);
+    void shuffle(Effects& out);
+    void take_peers(const std::vector<wire::PeerInfo>& peers, Effects& out);
+    void learn(const EndpointId& peer, const std::optional<wire::PeerData>& data, Effects& out);
+    void count(PassiveAdd added);
+
+    Taken add_active(const EndpointId& peer, const std::optional<wire::PeerData>& data, wire::Priority priority,
+                     Reply reply, TimePoint now, Effects& out);
+    [[nodiscard]] bool is_within_budget(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now);
+    [[nodiscard]] base::SocketAddr network_of(const EndpointId& peer) const;
+    void evict_for(const base::SocketAddr& newcomers_network, TimePoint now, Effects& out);
+    void remember_former(const EndpointId& peer, Duration ask_after, TimePoint now);
+    void take_back(TimePoint now, Effects& out);
+    [[nodiscard]] bool is_former(const EndpointId& peer) const;
+    void lose_active(const EndpointId& peer, DownReason reason, TimePoint now, Effects& out);
+    void report_if_isolated(Effects& out);
+    void mark_closing(const EndpointId& peer);
+    void mark_parted(const EndpointId& peer, TimePoint now);
+    [[nodiscard]] bool parted_lately(const EndpointId& peer, TimePoint now) const;
+
+    void refill(const EndpointId* skip, TimePoint now, Effects& out);
+    void update_refill_timer(TimePoint now);
+    void expire_requests(base::Now now, Effects& out);
+    void time_answer(const EndpointId& from, TimePoint now);
+    void start_shuffle_timer(TimePoint now);
+    [[nodiscard]] bool below_capacity() const;
+    [[nodiscard]] bool has_request(const EndpointId& peer) const;
+    std::optional<RequestKind> take_request(const EndpointId& peer);
+    [[nodiscard]] std::optional<EndpointId> next_hop(const EndpointId& a, const EndpointId& b);
+
+    EndpointId self_;
+    Config config_;
+    base::Rng& rng_;
+    Views views_;
+    wire::PeerData own_data_;  // Empty until addresses are known, as iroh sends it.
+    std::vector<Request> requests_;
+    std::vector<Request> overdue_;  // Oldest first.
+    Duration request_timeout_ = config_.neighbor_request_timeout;
+    // Peers of an orderly Disconnect whose connection still is to close: that close is no failure of theirs.
+    base::IndexedSet<EndpointId> closing_;
+    std::vector<Parted> parted_;           // Oldest first.
+    std::optional<TimePoint> started_at_;  // With the shuffle timer: the first input of this stay in the topic.
+    std::optional<TimePoint> shuffle_at_;
+    std::optional<TimePoint> refill_at_;
+    std::map<EndpointId, Tenure> tenures_;  // Of the active peers.
+    std::vector<Former> former_;            // Oldest first; welcome beyond the capacity when they answer.
+    EvictionPolicy evictions_;
+    base::SourceBudget joins_{base::strangers::kJoins}, walks_{base::strangers::kWalks};
+    Duration refill_backoff_;
+    bool connected_ = false;
+    Counters counters_;
+};
+
+}  // namespace grapevine::membership

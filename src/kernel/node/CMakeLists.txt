@@ -1,0 +1,1 @@
+grapevine_layer(node DEPENDS kernel_wire telemetry membership broadcast directory paths)

@@ -1,0 +1,119 @@
+#pragma once
+
+// Runs anti-entropy (kernel/directory/reconcile.hpp) with peers of the own mesh, on streams of the mesh protocol. At
+// most kSyncsMax run at a time.
+//
+// Rules
+//  1. A node syncs with a new neighbour: at once if it had none or the mesh is small. In a large mesh each sync would
+//     cost a handshake, so it syncs only if the neighbour seems to know more, or to learn its own public address.
+//     A failed attempt is repeated, because it may have gone to the connection of the peer's previous incarnation.
+//  2. While a node fetches its first directory, it answers other nodes' syncs only afterwards, or after kHoldMax. They
+//     would get a part only.
+//  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We ask
+//     it what it has heard from us, until that ends.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "base/timeout.hpp"
+#include "kernel/directory/directory.hpp"
+#include "kernel/directory/reconcile.hpp"
+#include "kernel/node/service.hpp"
+#include "kernel/node/tracer.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::node {
+
+inline constexpr std::size_t kSyncsMax = 64;
+inline constexpr std::uint32_t kSyncAttemptsMax = 3;
+inline constexpr base::Duration kExchangePause = std::chrono::milliseconds(200);
+inline constexpr base::Duration kHoldMax = std::chrono::seconds(2);
+inline constexpr base::Duration kNewNeighborFor = std::chrono::seconds(10);
+inline constexpr base::Duration kAskedElsewhere = std::chrono::seconds(2);
+inline constexpr base::Duration kAskedElsewhereLater = std::chrono::seconds(20);
+
+struct DirectoryExchangeCounters {
+    std::uint64_t opened = 0, served = 0, refused = 0, failed = 0;
+};
+
+class DirectoryExchanges final : public Service {
+public:
+    using IsNeighbor = std::function<bool(const base::EndpointId&)>;
+
+    // All outlive this.
+    DirectoryExchanges(directory::Directory& directory, Tracer& tracer, telemetry::Ledger& ledger,
+                       IsNeighbor is_neighbor)
+        : directory_(directory), tracer_(tracer), ledger_(ledger), is_neighbor_(std::move(is_neighbor)) {}
+
+    enum class Company : std::uint8_t { had_none, had_some };
+    enum class Reach : std::uint8_t { is_public, unknown_or_nat };
+    void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::Now now, Work& work);
+    void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
+    // Syncs with each neighbour, after a pause in which more news may come.
+    void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);
+    void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
+    void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
+    void on_deadline(base::Now now, Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
+    // From now on others are refused.
+    void on_leave() override { leaving_ = true; }
+
+    [[nodiscard]] std::optional<Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  Work& work) override;
+    void on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
+                          base::TimePoint now, Work& work) override;
+    void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
+
+    // This node is fetching its first directory.
+    [[nodiscard]] bool is_fetching() const { return fetching() != open_.end(); }
+    [[nodiscard]] bool has_exchanged() const { return has_exchanged_; }
+    [[nodiscard]] std::size_t size() const { return open_.size(); }
+    [[nodiscard]] const DirectoryExchangeCounters& counters() const { return counters_; }
+
+private:
+    struct Exchange {
+        base::EndpointId peer;
+        std::uint32_t attempt = 0;  // 0: the peer began it.
+        directory::SyncSession session;
+        std::optional<wire::SyncTurn> held{};  // The peer's first turn while it waits,
+        base::TimePoint held_at{};             // and when it came.
+    };
+    using Open = std::map<ExchangeId, Exchange>;
+    struct Planned {
+        base::TimePoint due;
+        bool is_certain = false;  // Else only if the peer seems to know more.
+    };
+    struct Elsewhere {
+        base::TimePoint due;
+        std::optional<std::uint64_t> contests{};  // When it was asked last.
+    };
+
+    Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null: refused.
+    [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
+    void begin_planned(base::TimePoint now, Work& work);
+    [[nodiscard]] Open::const_iterator fetching() const;
+    [[nodiscard]] bool must_hold(const base::EndpointId& peer) const;
+    [[nodiscard]] base::TimePoint answer_at(const Exchange& held) const;
+    void answer_held(base::TimePoint now, Work& work);
+    void on_turn(Open::iterator it, const wire::SyncTurn& turn, base::TimePoint now, Work& work);
+
+    directory::Directory& directory_;
+    Tracer& tracer_;
+    telemetry::Ledger& ledger_;
+    IsNeighbor is_neighbor_;
+    Open open_;
+    std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send there.
+    std::map<base::EndpointId, Planned> planned_;            // With neighbours.
+    std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
+    bool has_exchanged_ = false;                             // Since this node was a newcomer.
+    bool leaving_ = false;
+    DirectoryExchangeCounters counters_;
+};
+
+}  // namespace grapevine::node

@@ -1,0 +1,139 @@
+#pragma once
+
+// What the kernel offers to services (service.hpp). Each service gets a Context. Only those that manage gossip or
+// membership also get the Overlay.
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/result.hpp"
+#include "base/rng.hpp"
+#include "base/timeout.hpp"
+#include "kernel/directory/directory.hpp"
+#include "kernel/node/gossip.hpp"
+#include "kernel/node/rate_limits.hpp"
+#include "kernel/node/service.hpp"
+#include "kernel/node/tracer.hpp"
+#include "kernel/node/work.hpp"
+#include "net/paths/address_book.hpp"
+#include "net/paths/seeds.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::node {
+
+class Kernel {
+public:
+    // Begins each function that is called from outside the node, such as by the application. It sets the time, and at
+    // its end carries out the work that was queued. Of nested ones only the outermost counts.
+    class [[nodiscard]] Input {
+    public:
+        Input(Kernel& kernel, base::TimePoint now) : kernel_(kernel) { kernel_.begin_input(now); }
+        ~Input() noexcept(false) { kernel_.end_input(); }
+        Input(const Input&) = delete;
+        Input& operator=(const Input&) = delete;
+
+    private:
+        Kernel& kernel_;
+    };
+
+    // Of the present input.
+    [[nodiscard]] virtual base::Now now() const = 0;
+    [[nodiscard]] virtual bool has_left() const = 0;
+    // Carries out all queued work at once. Only for a function that holds the outermost Input.
+    virtual void run_queued() = 0;
+    // Counts one frame against the peer's rate limit. False: it is over the limit.
+    [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
+    // Where a peer can be dialled that is not in the directory.
+    virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
+    // Valid until the end of the present step.
+    [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
+    // It has seeds, or members from before a restart, and has not fetched the directory from any of them yet.
+    [[nodiscard]] virtual bool is_joining() const = 0;
+    // The names of the application's services, for this node's digest. They pass wire::check_services().
+    virtual void offer(std::vector<std::string> services) = 0;
+    // Which event logs this node has, for the same.
+    virtual void offer(const wire::Holdings& holdings) = 0;
+
+protected:
+    ~Kernel() = default;
+
+private:
+    virtual void begin_input(base::TimePoint now) = 0;
+    virtual void end_input() = 0;
+};
+
+// All of it outlives the service.
+struct Context {
+    Kernel& kernel;
+    Work& work;
+    const base::SecretKey& key;
+    const MeshConfig& config;
+    const directory::Directory& directory;
+    base::Rng& rng;
+    telemetry::Ledger& ledger;
+};
+
+// Decides with whom the node speaks. Without one, the mesh is open.
+class Gate : public directory::Admission {
+public:
+    [[nodiscard]] virtual bool is_closed() const = 0;
+    [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
+    [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
+    [[nodiscard]] virtual Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller) = 0;
+    // False: the gossip message is dropped.
+    [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::TopicId& topic,
+                                           const wire::TopicMessage& message) = 0;
+    // Removes from `to` those who may not get the message yet.
+    virtual void hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
+                           const wire::TopicMessage& message) = 0;
+    // The end of Overlay::introduce(); `error` is empty if both have said hello.
+    virtual void on_introduced(const base::EndpointId& peer, const std::string& error) = 0;
+    // The gossip link to the peer is gone, or about to be.
+    virtual void on_link_gone(const base::EndpointId& peer) = 0;
+};
+
+struct ReservedTopic {
+    base::TopicId id;
+    std::string name;               // In counters.
+    base::Duration dispatch_max{};  // As broadcast::Config::dispatch_timeout_max.
+};
+
+class Overlay {
+public:
+    [[nodiscard]] virtual const Gossip& gossip() const = 0;
+    [[nodiscard]] virtual const base::TopicId& mesh_topic() const = 0;
+    // Its messages and neighbours go to the service, and applications cannot use it.
+    virtual void reserve_topic(const ReservedTopic& topic, Service& owner) = 0;
+    [[nodiscard]] virtual bool is_reserved(const base::TopicId& topic) const = 0;
+
+    // The seeds are tried for ever; the peer of join_via() once.
+    virtual base::Status enter_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& seeds) = 0;
+    virtual void join_via(const base::TopicId& topic, const wire::EndpointAddr& peer, paths::AddressSource source) = 0;
+    virtual void exit_topic(const base::TopicId& topic) = 0;
+    [[nodiscard]] virtual std::vector<paths::SeedProgress> seeds_of(const base::TopicId& topic) const = 0;
+    virtual void broadcast_on(const base::TopicId& topic, base::Bytes content) = 0;
+    // One whole message to one peer, outside of the broadcast tree.
+    virtual void send_whole(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& content,
+                            wire::ScopeKind scope) = 0;
+
+    // For a Gate.
+    virtual void set_gate(Gate& gate) = 0;
+    virtual void set_ticket(base::Bytes ticket) = 0;
+    // Exchanges hellos with the peer. Gate::on_introduced() follows.
+    virtual void introduce(const base::EndpointId& peer) = 0;
+    // The peer is lost to these topics. If it is their seed, it is tried again later.
+    virtual void fail_joins(const std::vector<base::TopicId>& topics, const base::EndpointId& peer,
+                            const std::string& reason) = 0;
+    // Removes the peer from the directory and from all views of these topics.
+    virtual void expel(const std::vector<base::TopicId>& topics, const base::EndpointId& peer) = 0;
+    // After that: it may come back, so look for it as for any lost member.
+    virtual void remember(const wire::EndpointAddr& peer) = 0;
+
+protected:
+    ~Overlay() = default;
+};
+
+}  // namespace grapevine::node

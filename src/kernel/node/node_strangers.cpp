@@ -1,0 +1,77 @@
+// What a node does against peers that flood its own topics.
+
+#include <algorithm>
+
+#include "base/strangers.hpp"
+#include "kernel/node/node.hpp"
+
+namespace grapevine::node {
+
+namespace {
+
+constexpr base::Duration kResistEvery = std::chrono::milliseconds(500);
+
+const wire::Gossip* content_of(const wire::TopicMessage& message) {
+    return std::get_if<wire::Gossip>(std::get_if<wire::BroadcastMessage>(&message));
+}
+
+}  // namespace
+
+bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic, const wire::TopicMessage& message) {
+    const Topic* joined = gossip_.find(topic);
+    const bool is_neighbor = joined != nullptr && joined->membership().is_active(from);
+    if (!is_within_rate(from, FrameClass::signed_message)) {
+        const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
+        return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
+    }
+    // Strangers have a limit together, since each of them may be many.
+    const bool is_stray = !is_neighbor && std::holds_alternative<wire::BroadcastMessage>(message);
+    if (!is_stray || (gate_ != nullptr && gate_->is_closed() && gate_->is_member(from))) return true;
+    if (strays_.take(base::strangers::kStrayBroadcasts, now_)) return true;
+    ++refusals_.stray;
+    return false;
+}
+
+bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& topic,
+                           const wire::TopicMessage& message) {
+    const wire::Gossip* gossip = content_of(message);
+    const Topic* joined = gossip_.find(topic);
+    if (gossip == nullptr || joined == nullptr || joined->broadcast().store().seen(gossip->id, now_)) return true;
+    // The accused would never hear of such an accusation.
+    if (is_mesh_topic(topic) && gossip->scope.kind != wire::ScopeKind::swarm) {
+        ++refusals_.stray;
+        return false;
+    }
+    const base::Bytes& content = gossip->content;
+    Service* owner = is_mesh_topic(topic) ? service_for(content) : reserved_[topic].owner;
+    const directory::ValidationResult validity =
+        owner != nullptr ? owner->validate_gossip(content) : mesh_->directory.validate(content, now_);
+    if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, FrameClass::doubtful);
+    if (validity == directory::ValidationResult::superseded && is_within_rate(from, FrameClass::doubtful))
+        gossip_.ignore(topic, *gossip, now_);
+    return validity == directory::ValidationResult::good;
+}
+
+// A flooder's digests may claim any address. So every other try is for members that this node has reached before.
+void Node::resist_eclipse() {
+    const Topic* topic = now_ < mesh_->resist_at ? nullptr : gossip_.find(mesh_->topic);
+    const auto crowd = topic == nullptr ? std::nullopt : topic->membership().crowded_by(now_);
+    if (!crowd) return;
+    mesh_->resist_at = now_ + kResistEvery;
+    const bool takes_claims = rng_.chance(0.5);
+    const auto member = pick_member([&](const base::EndpointId& id, const wire::Digest& digest) {
+        bool fits = false;
+        for (const wire::TransportAddr& addr : digest.addrs) {
+            const auto* direct = std::get_if<base::SocketAddr>(&addr);
+            if (direct == nullptr) continue;
+            if (base::network_of(*direct) == *crowd) return false;
+            fits = fits || takes_claims || book_.vouches(paths::AddressSource::observed, id, *direct, now_);
+        }
+        return fits && !mesh_->directory.is_suspected(id);
+    });
+    if (!member) return;
+    book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
+    gossip_.ask_for_room(mesh_->topic, member->id, membership::Asking::insisting, now_, work_.gossip);
+}
+
+}  // namespace grapevine::node

@@ -1,0 +1,266 @@
+#pragma once
+
+// The vocabulary of a node at the level of messages: its configuration, what it asks the layer below to do, what it
+// reports to the layer above.
+
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/overloaded.hpp"
+#include "base/time.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/directory/directory_types.hpp"
+#include "kernel/node/exchange.hpp"
+#include "kernel/wire/digest.hpp"
+#include "kernel/wire/gossip.hpp"
+#include "kernel/wire/mesh.hpp"
+#include "net/paths/known_peers.hpp"
+#include "net/wire/addr.hpp"
+#include "telemetry/metric_catalogue.hpp"
+
+namespace grapevine::node {
+
+using wire::kGatewayType;
+// Whose members only observe their mesh.
+inline constexpr std::string_view kConsoleType = "console";
+
+// The wall clock at a moment of the monotonic one.
+using WallClock = std::function<base::WallTime(base::TimePoint)>;
+
+// Whom to look for after a restart. They still need admission to a closed mesh.
+struct KnownPeers {
+    std::vector<paths::KnownPeer> members{};   // Of the own mesh.
+    std::vector<paths::KnownPeer> gateways{};  // Of other meshes of the fabric; only gateways know any.
+    std::vector<base::SocketAddr> machine{};   // What this machine has and had, without ports.
+    friend bool operator==(const KnownPeers&, const KnownPeers&) = default;
+};
+
+// How the mesh is closed, and what this node shows of itself (services/admission/core/gatekeeper.hpp).
+struct AdmissionConfig {
+    std::optional<base::EndpointId> authority{};  // Absent: the mesh is open.
+    // While the mesh changes its authority: the tickets of this one count as well.
+    std::optional<base::EndpointId> second_authority{};
+    base::Bytes ticket{};                         // The own one, as signed; of a closed mesh only.
+    std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
+    WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
+    // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.
+    std::vector<std::string> open{};
+    // In place of a ticket: what it shows to ask for its first one (services/admission/wire/join_token.hpp).
+    base::Bytes application{};
+    // Small values that outlast a restart, by name (services/admission/store.hpp): those of the former incarnation, and
+    // what writes one durably before it returns. Empty: nothing is kept.
+    std::map<std::string, base::Bytes, std::less<>> kept{};
+    std::function<base::Status(std::string_view name, base::ByteView value)> keep{};
+};
+
+// QUIC's keep-alive waits for 1.6 of these, and must come within the usual idle timeout of 30 s.
+inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(15);
+// What else an idle node does keeps this pace: the probe of a random member, and the shuffle.
+inline constexpr int kProbesPerRandomProbe = 60;
+
+struct MeshConfig {
+    std::string mesh;  // Checked by wire::parse_name before it gets here.
+    std::string type;
+    std::vector<wire::EndpointAddr> seeds;
+    std::string fabric = "default";  // Of which meshes know each other (services/fabric/core/backbone.hpp).
+    std::vector<wire::EndpointAddr> fabric_seeds;  // Gateways of any of its meshes.
+    base::Duration gossip_interval = std::chrono::milliseconds(2000);
+    base::Duration staleness = std::chrono::milliseconds(30000);
+    std::uint64_t started_unix_ms = 0;  // Wall clock at start: first sequence number, and display.
+    std::uint32_t cpu_budget_millicores = 0;
+    std::uint32_t memory_budget_kib = 0;
+    // Shared by the nodes of one process, outlives them; null: each verifies every signature itself.
+    base::VerificationMemo* verified = nullptr;
+    AdmissionConfig admission{};
+    wire::Release release{};  // Of the program, told to others.
+    KnownPeers known{};       // As known_peers() of this node's former incarnation said.
+    directory::SignedMessagePool* signed_messages =
+        nullptr;  // As `verified`; null: each node stores every digest itself.
+    base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
+};
+
+struct Judgement {
+    PeerRole standing = PeerRole::outsider;
+    std::string why{};        // Of an outsider, for this node's own log.
+    std::string words{};      // What the outsider is told.
+    bool is_busy = false;     // It says too many hellos: nothing was judged.
+    base::Bytes detail{};     // For the outsider, as wire::Refused has it.
+    bool got_ticket = false;  // With `detail`, so the outsider is no stranger.
+};
+enum class Caller : std::uint8_t { us, them };  // Who dialled.
+
+// To the layer below.
+struct SendMessage {
+    std::vector<base::EndpointId> to;
+    base::TopicId topic;
+    wire::TopicMessage message;
+};
+struct FinishTopic {  // After our Disconnect of this topic.
+    base::EndpointId peer;
+    base::TopicId topic;
+};
+struct DropPeer {  // No topic needs the link any more.
+    base::EndpointId peer;
+};
+enum class Abandonment : std::uint8_t { gone, not_admitted };
+struct AbandonPeer {  // The peer is dead, does not answer, or has no place here: close at once.
+    base::EndpointId peer;
+    Abandonment why = Abandonment::gone;
+};
+struct ProbePeer {  // Send an ack-eliciting packet over the link.
+    base::EndpointId peer;
+};
+struct ProbeSession {  // The session to the peer may be with a former incarnation, or under way to where it was.
+    base::EndpointId peer;
+    bool another_incarnation = false;  // Its digest shows a restart: use the connection that heard it last.
+};
+struct CloseSessions {  // It is not admitted, or not any more; without a peer: nobody is.
+    std::optional<base::EndpointId> peer;
+};
+// A session for the streams of services (kernel/transport/streams.hpp), until it is released.
+struct HoldSession {
+    base::EndpointId peer;
+};
+struct FreeSession {
+    base::EndpointId peer;
+};
+// Addresses at which a connected peer waits (hole_punching.hpp).
+struct SuggestPaths {
+    base::EndpointId peer;
+    std::vector<base::SocketAddr> addresses;
+    wire::OuterPorts ports = wire::OuterPorts::untold;
+    std::optional<base::SocketAddr> fresh{};
+};
+// A peer asks where this node sees somebody: send wire::Located.
+struct TellWhere {
+    ExchangeId exchange;
+    base::EndpointId asker;
+    base::EndpointId who;
+};
+// A neighbour answered the same query.
+struct WasLocated {
+    base::EndpointId by;
+    base::EndpointId who;
+    std::optional<base::SocketAddr> address;
+    std::uint16_t other_port = 0;
+};
+// Somebody who is not connected waits there: a datagram to each lets its own in. If that cannot help, since it reaches
+// nobody by UDP or this node's router shows each peer another port, it has to be dialled from here.
+struct OpenNats {
+    std::vector<base::SocketAddr> addresses;
+    base::EndpointId who;
+    base::EndpointId via{};  // Who has passed the request on.
+};
+
+// To the layer above.
+enum class EntryChange : std::uint8_t { joined, updated, left, died, stale, expelled };
+struct DirectoryChanged {
+    EntryChange change = EntryChange::joined;
+    base::EndpointId id;
+    std::string name;
+    std::vector<base::EndpointId> accusers;  // For died: who accused it.
+    std::string known_via{};                 // For joined: "gossip" or "sync".
+    // For joined: who told of it, a neighbour or the other side of an exchange; absent for this node itself.
+    std::optional<base::EndpointId> told_by{};
+};
+enum class SuspicionStep : std::uint8_t { suspected, refuted };
+struct SuspicionChanged {
+    SuspicionStep step = SuspicionStep::suspected;
+    base::EndpointId accused;
+    std::string name;
+    base::EndpointId accuser;
+    wire::AccusationReason reason = wire::AccusationReason::silent;
+};
+struct SeedRetry {
+    base::EndpointId seed;
+    std::uint32_t attempt = 0;
+    base::Duration delay{};
+    std::string reason;
+};
+enum class NeighborChange : std::uint8_t { up, down };
+struct TopicNeighborChanged {  // The application's topics.
+    base::TopicId topic;
+    NeighborChange change = NeighborChange::up;
+    base::EndpointId peer;
+};
+struct MeshNeighborChanged {  // The mesh's own topic.
+    NeighborChange change = NeighborChange::up;
+    base::EndpointId peer;
+};
+struct TopicReceived {
+    base::TopicId topic;
+    base::EndpointId from;  // The previous hop, not the author: iroh-gossip signs nothing.
+    base::Bytes content;
+    std::uint16_t hops = 0;
+};
+
+// A query to a peer's service that is answered later, by PingDone.
+struct RequestId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const RequestId&, const RequestId&) = default;
+};
+struct PingDone {
+    RequestId request;
+    base::EndpointId peer;
+    std::optional<base::Duration> rtt;  // Absent: failed, and `error` says why.
+    std::string error;
+    std::optional<base::Duration> clock_ahead{};  // The peer's clock minus ours; absent unless both record traces.
+};
+
+using Event = std::variant<PingDone, DirectoryChanged, SuspicionChanged, SeedRetry, TopicNeighborChanged,
+                           MeshNeighborChanged, TopicReceived>;
+
+using Effect = std::variant<Event, SendMessage, FinishTopic, DropPeer, AbandonPeer, ProbePeer, ProbeSession,
+                            CloseSessions, HoldSession, FreeSession, BeginExchange, SendFrame, EndExchange,
+                            SuggestPaths, OpenNats, TellWhere, WasLocated>;
+using Effects = std::vector<Effect>;
+
+// The effect of this kind, or the event within, or null.
+template <typename T>
+const T* effect_of(const Effect& effect) {
+    if constexpr (base::kIsAlternative<T, Effect>) return std::get_if<T>(&effect);
+    if constexpr (base::kIsAlternative<T, Event>) {
+        const auto* event = std::get_if<Event>(&effect);
+        return event == nullptr ? nullptr : std::get_if<T>(event);
+    }
+}
+
+// One row of the directory.
+struct DirectoryRow {
+    std::string name;
+    base::EndpointId id;
+    std::string mesh;
+    std::string type;
+    std::vector<wire::TransportAddr> addrs;
+    std::vector<base::EndpointId> neighbors;
+    wire::Load load;
+    std::uint64_t sequence = 0;
+    std::uint64_t started_unix_ms = 0;
+    std::uint64_t messages_sent = 0;
+    std::uint64_t messages_received = 0;
+    wire::Release release{};
+    base::Duration age{};   // Since its newest digest came in, on our monotonic clock.
+    std::string known_via;  // "self", "gossip", "sync"; "watch" of another mesh.
+    std::vector<base::EndpointId> suspected_by;
+    bool is_cut_off = false;  // No chain of neighbours leads to it: it may be dead.
+    std::vector<std::string> services{};
+};
+
+// How a member is known, as users read it: "self", "gossip" or "sync".
+std::string text_of(directory::Source source);
+DirectoryRow to_row(directory::Row& row);
+
+// A named counter ("gossip.duplicates"); telemetry/metric_catalogue.hpp says what each is exported as.
+using telemetry::NamedCounter;
+void append(std::vector<NamedCounter>& counters, std::string_view prefix, std::initializer_list<NamedCounter> own);
+
+}  // namespace grapevine::node

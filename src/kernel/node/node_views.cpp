@@ -1,0 +1,237 @@
+// What a node shows of itself: names, the directory as rows, counters by name.
+
+#include <numeric>
+#include <utility>
+
+#include "base/encoding.hpp"
+#include "base/overloaded.hpp"
+#include "kernel/node/node.hpp"
+
+namespace grapevine::node {
+
+namespace {
+
+std::string join_names(const directory::Directory& directory, const std::vector<base::EndpointId>& ids) {
+    std::string out;
+    for (const auto& id : ids) {
+        if (!out.empty()) out += ", ";
+        const std::string known = directory.name_of(id);
+        out += known.empty() ? id.short_hex() : known;
+    }
+    return out;
+}
+
+}  // namespace
+
+std::string Node::own_name() const {
+    return mesh_ ? mesh_->directory.name_of(self_) : "";
+}
+
+std::string Node::name_of(const base::EndpointId& id) const {
+    const std::string known = mesh_ ? mesh_->directory.name_of(id) : "";
+    return known.empty() ? id.short_hex() : known;
+}
+
+base::Result<base::EndpointId> Node::resolve(std::string_view name) const {
+    const std::string quoted = "'" + base::printable(name) + "'";
+    if (!mesh_) return base::fail(base::ErrorCode::not_found, "node " + quoted + ": this endpoint has no mesh");
+    const auto& directory = mesh_->directory;
+    return std::visit(
+        base::Overloaded{
+            [&](const directory::NoSuchName&) -> base::Result<base::EndpointId> {
+                return base::fail(base::ErrorCode::not_found,
+                                  "node " + quoted + ": not in the directory of mesh " + directory.config().mesh);
+            },
+            [&](const directory::AmbiguousName& e) -> base::Result<base::EndpointId> {
+                return base::invalid("node " + quoted + ": fits several: " + join_names(directory, e.fits));
+            },
+            [](const base::EndpointId& id) -> base::Result<base::EndpointId> { return id; },
+        },
+        directory.resolve(name));
+}
+
+std::vector<paths::SeedProgress> Node::seeds() const {
+    return mesh_ ? mesh_->seeds.standings() : std::vector<paths::SeedProgress>{};
+}
+
+bool Node::is_seed(const base::EndpointId& id) const {
+    return mesh_ && (std::ranges::count(mesh_->config.seeds, id, &wire::EndpointAddr::id) > 0 ||
+                     std::ranges::count(mesh_->config.fabric_seeds, id, &wire::EndpointAddr::id) > 0);
+}
+
+std::size_t Node::lost_members(base::TimePoint now) const {
+    return mesh_ ? mesh_->remembered.missed(now) : 0;
+}
+
+Node::Reach Node::reach() const {
+    return mesh_ ? Reach{mesh_->directory.unheard(), mesh_->directory.size()} : Reach{};
+}
+
+std::optional<directory::DuplicateKey> Node::duplicate_key() const {
+    return mesh_ ? mesh_->directory.duplicate_key() : std::nullopt;
+}
+
+std::vector<DirectoryRow> Node::directory(base::TimePoint now) const {
+    std::vector<DirectoryRow> rows;
+    if (!mesh_) return rows;
+    for (auto& row : mesh_->directory.snapshot(now)) {
+        rows.push_back(to_row(row));
+        // The own digest is as old as its last emission; about itself the node knows better.
+        if (rows.back().id == self_) rows.back().neighbors = mesh_neighbors();
+    }
+    return rows;
+}
+
+std::size_t Node::members_of_type(std::string_view type) const {
+    return mesh_ ? mesh_->directory.of_type(type).size() : 0;
+}
+
+std::size_t Node::directory_size() const {
+    return mesh_ ? mesh_->directory.size() : 0;
+}
+
+bool Node::is_member(const base::EndpointId& id) const {
+    return mesh_ && mesh_->directory.find(id) != nullptr;
+}
+
+bool Node::is_first_member() const {
+    return mesh_ && directory_size() > 0 && mesh_->directory.entries().begin()->first == self_;
+}
+
+namespace {
+
+using node::append;
+
+void append(std::vector<NamedCounter>& counters, const std::string& prefix, const Topic& topic) {
+    const auto& quality = topic.broadcast().quality();
+    const auto& c = topic.broadcast().counters();
+    append(counters, prefix,
+           {{"payload_received", quality.payload_received},
+            {"payload_sent", c.payload_sent},
+            {"duplicates", quality.duplicates},
+            {"deliveries", quality.deliveries},
+            {"rmr_ppm", static_cast<std::uint64_t>(quality.redundancy() * 1e6)},
+            {"ldh_last", quality.delivery_hop},
+            {"ldh_max", quality.delivery_hop_max},
+            {"control_received", quality.control_received},
+            {"control_sent", quality.control_sent},
+            {"grafts_sent", c.grafts_sent},
+            {"prunes_sent", c.prunes_sent},
+            {"optimizations", c.optimizations},
+            {"spoofed", c.spoofed},
+            {"strangers", c.strangers},
+            {"lazy_queue_dropped", c.lazy_queue_dropped},
+            {"announcements_refused", c.announcements_refused}});
+    const auto& m = topic.membership().counters();
+    append(counters, prefix,
+           {{"active_view", topic.membership().active().size()},
+            {"passive_view", topic.membership().passive().size()},
+            {"evictions", m.evictions},
+            {"isolations", m.isolations},
+            {"request_timeouts", m.request_timeouts},
+            {"refused_rate", m.refused_rate},
+            {"refused_own_id", m.refused_own_id},
+            {"refused_data_oversize", m.refused_data_oversize},
+            {"refused_list_excess", m.refused_list_excess}});
+}
+
+void append(std::vector<NamedCounter>& counters, const directory::Directory& directory) {
+    const auto& c = directory.counters();
+    append(counters, "directory.",
+           {{"size", directory.size()},
+            {"suspicions", directory.suspicions()},
+            {"cut_off", directory.cut_off()},
+            {"probes", c.probes},
+            {"comparisons", c.comparisons},
+            {"accepted", c.accepted},
+            {"emitted_first", c.emitted_first},
+            {"emitted_change", c.emitted_change},
+            {"emitted_refresh", c.emitted_refresh},
+            {"emitted_urgent", c.emitted_urgent},
+            {"refutations", c.refutations},
+            {"accusations_made", c.accusations_made},
+            {"confirmations_made", c.confirmations_made},
+            {"died", c.died},
+            {"left", c.left},
+            {"stale", c.stale},
+            {"displaced", c.displaced},
+            {"expelled", c.expelled},
+            {"returned", c.returned},
+            {"forwarded", c.forwarded}});
+    for (std::size_t i = 0; i < directory::kRefusals; ++i)
+        counters.push_back(
+            {"directory.refused." + std::string(name(static_cast<directory::Refusal>(i))), c.refused[i]});
+}
+
+void append_rates(std::vector<NamedCounter>& counters, const RateCounters& c) {
+    for (std::size_t i = 0; i < kFrameClasses; ++i) {
+        const auto frames = static_cast<FrameClass>(i);
+        counters.push_back({"rates.refused." + std::string(name(frames)), c.refused[i]});
+    }
+    counters.push_back({"rates.displaced", c.displaced});
+}
+
+}  // namespace
+
+std::vector<NamedCounter> Node::named_counters() const {
+    std::vector<NamedCounter> counters;
+    for (const auto& topic : gossip_.topics())
+        append(counters,
+               is_mesh_topic(topic)
+                   ? "gossip."
+                   : "topic." + (is_reserved(topic) ? reserved_.at(topic).name : topic.short_hex()) + ".",
+               *gossip_.find(topic));
+    append(counters, "gossip.", {{"unknown_topic", gossip_.counters().unknown_topic}});
+    append(counters, "node.", {{"late_timers", health_.late_timers()}});
+    append(counters, "paths.",
+           {{"probes", monitor_.counters().probes},
+            {"silent", monitor_.counters().silent},
+            {"recovered", monitor_.counters().recovered},
+            {"unreachable_hints", monitor_.counters().hints},
+            {"endpoints_known", book_.size()},
+            {"endpoints_displaced", book_.counters().endpoints_displaced},
+            {"addresses_displaced", book_.counters().addresses_displaced},
+            {"addresses_left_out", book_.counters().addresses_left_out},
+            {"clock_claims_refused", tracer_.clocks().refused()}});
+    if (!mesh_) return counters;
+    append(counters, "paths.",
+           {{"seed_attempts", mesh_->seeds.counters().attempts},
+            {"seed_failures", mesh_->seeds.counters().failures},
+            {"remembered", mesh_->remembered.size()},
+            {"remembered_tried", mesh_->remembered.counters().tried}});
+    const auto& exchanges = mesh_->exchanges.counters();
+    append(counters, "sync.",
+           {{"opened", exchanges.opened},
+            {"refused", exchanges.refused},
+            {"failed", exchanges.failed},
+            {"open", mesh_->exchanges.size()}});
+    append(counters, "mesh.",
+           {{"refused_rate", refusals_.rate},
+            {"refused_visitor", refusals_.visitor},
+            {"refused_host", refusals_.host},
+            {"refused_stray", refusals_.stray},
+            {"pings_answered", mesh_->pings.counters().pings_answered},
+            {"echoes_answered", mesh_->pings.counters().echoes_answered},
+            {"syncs_served", exchanges.served}});
+    const auto& punching = mesh_->punching.counters();
+    append(counters, "punching.",
+           {{"sought", punching.sought},
+            {"answered", punching.answered},
+            {"introduced", punching.introduced},
+            {"nats_opened", punching.nats_opened},
+            {"locates", punching.locates},
+            {"refused", mesh_->punching.assistance().refused()},
+            {"located_for_others", punching.located_for_others}});
+    append_rates(counters, limits_.counters());
+    append(counters, mesh_->directory);
+    for (const Service* service : mesh_->services)
+        service->add_counters(counters);
+    return counters;
+}
+
+bool Node::is_eager(const base::EndpointId& peer) const {
+    const Topic* topic = mesh_ ? gossip_.find(mesh_->topic) : nullptr;
+    return topic != nullptr && topic->broadcast().link(peer) == broadcast::LinkState::eager;
+}
+
+}  // namespace grapevine::node

@@ -1,0 +1,84 @@
+#pragma once
+
+// A service is one kind of traffic on top of the kernel. The kernel calls these functions, and knows no service by
+// name. All have defaults that do nothing. A service with streams derives from transport::StreamService instead.
+//
+// Calls come on the node's thread, and never while another call into the same node is under way. Services are called in
+// the order in which they were added, and in the reverse order when the node leaves.
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/timeout.hpp"
+#include "kernel/broadcast/plumtree.hpp"
+#include "kernel/directory/directory_types.hpp"
+#include "kernel/node/exchange.hpp"
+#include "kernel/node/rate_limits.hpp"
+#include "kernel/node/work.hpp"
+
+namespace grapevine::node {
+
+// On which terms a frame is served.
+struct Terms {
+    std::optional<FrameClass> limit{};  // Of its rate; absent: a peer only sends it when we ask.
+    bool members_only = false;          // To begin an exchange with it.
+};
+
+class Service {
+public:
+    Service() = default;
+    virtual ~Service() = default;
+    Service(const Service&) = delete;
+    Service& operator=(const Service&) = delete;
+
+    // The directory has the node's own entry; no peer is dialled yet.
+    virtual void on_start() {}
+    // Called at each deadline of the node, so also when this service has nothing due.
+    virtual void on_deadline(base::Now /*now*/, Work& /*work*/) {}
+    [[nodiscard]] virtual std::optional<base::TimePoint> next_deadline() const { return std::nullopt; }
+    // The node is about to leave: take no new work. It waits up to a second while any service is busy.
+    virtual void on_drain() {}
+    [[nodiscard]] virtual bool is_busy() const { return false; }
+    // Others still fetch data that would go with the node, so it waits for longer. The service must limit that.
+    [[nodiscard]] virtual bool is_handing_over() const { return false; }
+    // The node says goodbye next: end whatever is left.
+    virtual void on_leave() {}
+    // For `grapevine status` and the metrics.
+    virtual void add_counters(std::vector<NamedCounter>& /*counters*/) const {}
+
+    // A session with a peer has begun, whoever dialled: both have said hello. And it has ended.
+    virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}
+    virtual void on_peer_down(const base::EndpointId& /*peer*/, PeerRole /*standing*/) {}
+    // A peer has closed a connection because it does not admit this node.
+    virtual void on_refused(const base::EndpointId& /*peer*/, const wire::Refused& /*refusal*/) {}
+
+    // Exchanges of frames (exchange.hpp, kernel/wire/mesh.hpp). Absent: the frame is not for this service.
+    [[nodiscard]] virtual std::optional<Terms> terms(const wire::MeshFrame& /*frame*/) const { return std::nullopt; }
+    // Begins an exchange of the peer, or continues one.
+    virtual void on_frame(const Peer& /*from*/, ExchangeId /*exchange*/, wire::MeshFrame& /*frame*/,
+                          base::TimePoint /*now*/, Work& /*work*/) {}
+    // Of this service or of another one. `error` is empty if both sides had finished.
+    virtual void on_exchange_over(const base::EndpointId& /*peer*/, ExchangeId /*exchange*/, std::string_view /*error*/,
+                                  base::TimePoint /*now*/, Work& /*work*/) {}
+
+    // Members have joined, changed or gone.
+    virtual void on_directory_changed(const directory::Effects& /*changes*/) {}
+    // The directory has accepted this signed digest or accusation. Only note it: the directory is in the middle of a
+    // call.
+    virtual void on_signed(const base::EndpointId& /*about*/, base::ByteView /*envelope*/) {}
+    // Whether somebody follows the mesh through this service. Members of a small mesh then report their load regularly.
+    [[nodiscard]] virtual bool observes_mesh() const { return false; }
+
+    // Gossip. On the mesh's topic, the first byte of a message says which service it is for.
+    [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
+    // Such a message, or one on a topic that this service has reserved (Overlay::reserve_topic).
+    virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
+    // Asked before that, and before the message is passed on. Doubtful ones are passed on at a limited rate.
+    [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {
+        return directory::ValidationResult::doubtful;
+    }
+    virtual void on_topic_neighbor(const base::EndpointId& /*peer*/, NeighborChange /*change*/) {}
+};
+
+}  // namespace grapevine::node

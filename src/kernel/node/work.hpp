@@ -1,0 +1,144 @@
+#pragma once
+
+// The node's queue of work (base/effect_queue.hpp). What a core or a service wants done becomes a step at its end, so
+// nothing calls back into what called it. With each step the queue keeps the span that it belongs to (tracer.hpp).
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/effect_queue.hpp"
+#include "base/ids.hpp"
+#include "kernel/directory/directory_types.hpp"
+#include "kernel/node/gossip.hpp"
+#include "kernel/node/node_types.hpp"
+#include "kernel/node/tracer.hpp"
+#include "net/paths/link_monitor.hpp"
+#include "net/paths/seeds.hpp"
+
+namespace grapevine::node {
+
+// Of the seeds of one topic.
+struct SeedWork {
+    base::TopicId topic;
+    paths::SeedEffects effects;
+};
+// `told_by`: the peer whose message caused it, by gossip or in an exchange.
+struct DirectoryWork {
+    directory::Effects effects;
+    std::optional<base::EndpointId> told_by;
+};
+// The end of Overlay::introduce().
+struct Introduced {
+    base::EndpointId peer;
+    std::string error;
+};
+// Some peer said at which address it sees this node.
+struct AddressObserved {};
+// A member that was cut off has answered a probe.
+struct MemberFound {
+    base::EndpointId id;
+};
+
+// The effects of one core of a service, whose type the kernel does not know. See Outputs.
+class Lane {
+public:
+    [[nodiscard]] virtual bool close_step() = 0;  // False: nothing was wanted.
+    virtual void run_step() = 0;
+
+protected:
+    ~Lane() = default;
+};
+
+class Work {
+    using Queue = base::EffectQueue<Tracer::Cause, GossipEffects, paths::LinkEffects, SeedWork, DirectoryWork,
+                                    Introduced, AddressObserved, MemberFound, Lane*>;
+    Queue queue_;
+
+public:
+    GossipEffects& gossip = queue_.wanted<GossipEffects>();
+    paths::LinkEffects& links = queue_.wanted<paths::LinkEffects>();
+    directory::Effects directory;
+    std::optional<base::EndpointId> told_by;  // Of these.
+
+    // `out` outlives this.
+    explicit Work(Effects& out) : out_(out) {}
+    Work(const Work&) = delete;
+    Work& operator=(const Work&) = delete;
+
+    // For the layers around the node; in the order of the calls.
+    template <typename E>
+    void tell(E&& effect) {
+        out_.emplace_back(std::forward<E>(effect));
+    }
+    void add(Lane& lane) { lanes_.push_back(&lane); }
+
+    // Of this node's own exchanges.
+    [[nodiscard]] ExchangeId next_exchange() { return ExchangeId{last_exchange_ += 2}; }
+
+    // Takes what the vectors hold into the queue.
+    void post(const Tracer::Cause& cause) {
+        queue_.post<GossipEffects>(cause);
+        queue_.post<paths::LinkEffects>(cause);
+        if (!directory.empty()) post(DirectoryWork{std::exchange(directory, {}), told_by}, cause);
+        told_by.reset();
+        for (Lane* lane : lanes_)
+            if (lane->close_step()) post(lane, cause);
+    }
+    template <typename Step>
+    void post(Step step, const Tracer::Cause& cause) {
+        queue_.push(std::move(step), cause);
+    }
+    [[nodiscard]] bool empty() const { return queue_.empty(); }
+    // carry_out(step, cause), for the oldest step. Not of an empty queue.
+    template <typename CarryOut>
+    void run_first(CarryOut carry_out) {
+        queue_.run_first(carry_out);
+    }
+
+private:
+    Effects& out_;
+    std::vector<Lane*> lanes_;
+    std::uint64_t last_exchange_ = 0;
+};
+
+// A vector of effects that a service passes to one of its cores as `out`. What the core appends is handed to
+// `carry_out` in a later step. It must live as long as the node is driven.
+template <typename Wanted>
+class Outputs final : private Lane {
+public:
+    Outputs(Work& work, std::function<void(Wanted&)> carry_out) : carry_out_(std::move(carry_out)) { work.add(*this); }
+    Outputs(const Outputs&) = delete;
+    Outputs& operator=(const Outputs&) = delete;
+    ~Outputs() = default;
+
+    operator Wanted&() { return wanted_; }  // NOLINT(*-explicit-*)
+    Wanted* operator->() { return &wanted_; }
+
+private:
+    static constexpr std::size_t kKeptMax = 8;  // Effects for which an empty vector keeps its memory.
+
+    bool close_step() override {
+        if (wanted_.empty()) return false;
+        steps_.push_back(std::exchange(wanted_, std::exchange(spare_, {})));
+        return true;
+    }
+    void run_step() override {
+        Wanted step = std::move(steps_.front());
+        steps_.pop_front();
+        carry_out_(step);
+        step.clear();
+        if (step.capacity() <= kKeptMax) spare_ = std::move(step);
+    }
+
+    std::function<void(Wanted&)> carry_out_;
+    Wanted wanted_, spare_;
+    std::deque<Wanted> steps_;
+};
+
+}  // namespace grapevine::node

@@ -1,0 +1,80 @@
+#pragma once
+
+// Creates the spans of connections. mesh.peer.connected covers a handshake and the node's reaction to it.
+// mesh.peer.connect_failed covers a failed handshake. mesh.peer.disconnected covers the reaction to a close, and gives
+// its reason. Without a recorder, a call costs a branch.
+//
+// Failed incoming handshakes get spans at most at kRefusedRate, and are otherwise only counted, so that an attacker
+// cannot displace the node's own records. Requiring a validated address would not bound them. It would also hide the
+// most common mistake, a client without a common protocol, which fails on its first packet.
+//
+// A dial is a child of the span that requested it, such as a join or a ping, if that is still open. Work that a
+// connection or its end causes is a child of its span.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "base/token_bucket.hpp"
+#include "kernel/node/node.hpp"
+#include "net/quic/endpoint.hpp"
+#include "telemetry/catalogue.hpp"
+#include "telemetry/recorder.hpp"
+
+namespace grapevine::transport {
+
+class ConnectionSpans {
+public:
+    // Connections followed at a time, as many as the endpoint holds; of more the end is not told.
+    static constexpr std::size_t kConnectionsMax = 4096;
+    // Guesses: all that a person reads, and at most 60 a minute of 2048 records (RecorderConfig::spans_max).
+    static constexpr base::RateLimit kRefusedRate{1, 16};
+
+    // `recorder` may be null; all outlive this.
+    ConnectionSpans(telemetry::Recorder* recorder, const node::Node& node, const quic::Endpoint& endpoint)
+        : recorder_(recorder), node_(node), endpoint_(endpoint) {}
+
+    void dialled(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn);
+    // Begun for the caller, who ends it when the event is handled; empty if not wanted. `cause` may be null.
+    telemetry::OpenSpan connected(const quic::Connected& event, const telemetry::OpenSpan* cause, base::TimePoint now);
+    // `cause_of` tells the cause of a dial by its protocol and peer.
+    using CauseOf = std::function<const telemetry::OpenSpan*(std::string_view alpn, const base::EndpointId& peer)>;
+    telemetry::OpenSpan closed(const quic::Closed& event, const CauseOf& cause_of, base::TimePoint now);
+    // Failed handshakes of others that got no span, because there were too many.
+    [[nodiscard]] std::uint64_t refused_untold() const { return refused_untold_; }
+
+    // As it leaves now with a frame over this connection; invalid if nothing was recorded.
+    [[nodiscard]] base::TraceContext outgoing(quic::ConnectionRef connection) const;
+
+private:
+    struct Known {
+        base::EndpointId peer;
+        std::string alpn;
+        std::uint64_t since_unix_ns = 0;  // The dial; once connected, the moment of that.
+        bool connected = false;
+        quic::Origin origin = quic::Origin::outgoing;
+        base::SocketAddr remote;
+        base::TraceContext context;  // Of its mesh.peer.connected.
+    };
+    [[nodiscard]] bool wants() const {
+        return recorder_ != nullptr && recorder_->wants(telemetry::spans::kPeerDialled);
+    }
+    void describe(telemetry::OpenSpan& span, const Known& known) const;
+    telemetry::OpenSpan failed(const quic::Closed& event, const Known& known, const telemetry::OpenSpan* cause);
+    telemetry::OpenSpan refused(const quic::Closed& event, base::TimePoint now);
+
+    telemetry::Recorder* recorder_;
+    const node::Node& node_;
+    const quic::Endpoint& endpoint_;
+    std::map<quic::ConnectionRef, Known> known_;
+    base::TokenBucket refused_limit_;
+    std::uint64_t refused_untold_ = 0;
+};
+
+}  // namespace grapevine::transport

@@ -1,0 +1,251 @@
+#pragma once
+
+// The connections of the protocol /iroh-gossip/1. A *link* is one peer with its connections, and has one unidirectional
+// stream per topic and direction.
+//
+// Rules
+//  1. The first message to a peer without a connection starts a dial. Messages wait in a bounded queue.
+//  2. Both sides may dial at once. We receive on all connections, and send on the *current* one, which is the newest,
+//     as in iroh-gossip. If two were made in opposite directions within kSimultaneousDial, both sides keep the one that
+//     the smaller id dialled.
+//  3. When a connection stops being current, our streams on it get FIN. If it was superseded, it is closed with code 0
+//     once the peer has finished its streams too. If the peer still prefers it after kDrainMax, we return to it,
+//     because our current one may lead to an earlier incarnation. If the link was dropped, it is closed when both sides
+//     have finished, or after kDrainMax. Its pending dial is then cancelled at once, because the peer's next
+//     incarnation would take it for our newest connection.
+//  4. Up to kPendingBytesMax per stream wait for a slow peer. Beyond that, whole messages are dropped and counted.
+//     Before that happens, the senders of the topic get back-pressure for a while (topic_pacing.hpp).
+//  5. A bad frame ends its stream (STOP_SENDING), and a bad header ends the connection. Both are counted.
+//  6. A link is *proven* when its peer is a neighbour in some topic. An unproven link is dropped after kProofWithin
+//     (for incoming ones, by net/quic/unproven.hpp), or when it has sent more than kWindowBytes. If the table is full,
+//     the oldest peer that is not a neighbour is evicted.
+//
+// Source: iroh-gossip 0.101 src/net.rs and src/net/util.rs, as described in docs/design/0001-contracts.md.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bounded.hpp"
+#include "base/ids.hpp"
+#include "base/strangers.hpp"
+#include "base/time.hpp"
+#include "kernel/node/node_types.hpp"
+#include "kernel/transport/held_bytes.hpp"
+#include "kernel/transport/topic_pacing.hpp"
+#include "kernel/wire/gossip.hpp"
+#include "net/quic/endpoint.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::transport {
+
+inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial.
+inline constexpr std::size_t kQueueWhileDialingMax = 256;  // Messages that wait for a connection.
+// Bytes that wait for QUIC, per stream: what four other neighbours (of an active view of five) may still send after
+// they were held back, 1.25 MB each, a burst of our own, and more.
+inline constexpr std::size_t kPendingBytesMax = 8 * 1024 * 1024;
+inline constexpr std::size_t kTopicStreamsMax = 64;  // Receive streams per connection.
+inline constexpr base::Duration kSimultaneousDial = std::chrono::seconds(2);
+inline constexpr base::Duration kDrainMax = std::chrono::seconds(5);
+// Two crossed pairs. Beyond it the oldest that drains is closed, or a peer that crashes again and again would use up
+// quic::Limits::connections_per_peer_max with the connections of its former incarnations.
+inline constexpr std::size_t kLinkConnectionsMax = 4;
+
+// Gossip that a peer sent.
+struct GossipReceived {
+    base::EndpointId from;
+    base::TopicId topic;
+    wire::TopicMessage message;
+};
+struct LinkUp {
+    base::EndpointId peer;
+};
+// The last connection to the peer is gone, or a dial failed.
+struct LinkLost {
+    base::EndpointId peer;
+    quic::CloseReason reason;
+};
+// The peer sends nothing any more on the only connection with it, which it keeps. As it sends on its newest one,
+// another node may have made that: with our key.
+struct PeerSendsElsewhere {
+    base::EndpointId peer;
+};
+// An older connection is the current one again. If two nodes have the peer's key, it leads to the one that has not
+// heard what we have from the other.
+struct LinkWentBack {
+    base::EndpointId peer;
+};
+// A dial began.
+struct LinkDialled {
+    quic::ConnectionRef connection;
+    base::EndpointId peer;
+};
+using LinkEffect = std::variant<GossipReceived, LinkUp, LinkLost, PeerSendsElsewhere, LinkWentBack, LinkDialled>;
+using LinkEffects = std::vector<LinkEffect>;
+
+struct LinkCounters {
+    std::uint64_t messages_sent = 0, messages_received = 0, bytes_sent = 0, bytes_received = 0;
+    std::uint64_t dropped_queue_full = 0, dropped_pending_full = 0, dropped_no_address = 0, dropped_peer_limit = 0;
+    std::uint64_t dropped_oversize = 0;
+    std::uint64_t bad_frames = 0, bad_headers = 0, dials = 0, dial_failures = 0, superseded = 0;
+};
+
+class GossipLinks {
+public:
+    using Candidates = std::function<std::vector<base::SocketAddr>(const base::EndpointId&)>;
+    using IsNeighbor = std::function<bool(const base::EndpointId&)>;
+
+    GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates, IsNeighbor is_neighbor);
+
+    // As send() takes it. Absent: no peer would take so large a message, which is counted.
+    std::optional<base::Bytes> frame_of(const wire::TopicMessage& message);
+    void send(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now,
+              LinkEffects& out);
+    // Ends our stream of one topic to the peer (after a Disconnect).
+    void finish_topic(const base::EndpointId& peer, const base::TopicId& topic, base::TimePoint now);
+    // No topic needs the peer: finish the streams, then close.
+    void drop(const base::EndpointId& peer, base::TimePoint now);
+    // The path to the peer may be gone, for example because this machine lost an address: makes another connection, and
+    // goes over to it at once: messages wait until it is there.
+    void renew(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
+    // A message from another incarnation of the peer came: we send where it came from. As a rule that is so already; of
+    // two running nodes with one key each hears by it that the other one is heard.
+    void follow(const base::EndpointId& peer, base::TimePoint now);
+    // The peer is dead, or has no place here: close at once.
+    void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
+
+    // To be called when the peer may have become a neighbour.
+    void review(const base::EndpointId& peer);
+
+    // Sends a packet that the peer must acknowledge.
+    void probe(const base::EndpointId& peer, base::Now now);
+
+    void on_connected(const quic::Connected& event, base::TimePoint now, LinkEffects& out);
+    void on_stream_opened(const quic::StreamOpened& event, base::TimePoint now);
+    void on_stream_data(const quic::StreamData& event, base::TimePoint now, LinkEffects& out);
+    void on_stream_ended(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now);
+    void on_writable(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now);
+    void on_streams_available(quic::ConnectionRef connection, base::TimePoint now, LinkEffects& out);
+    void on_closed(const quic::Closed& event, base::TimePoint now, LinkEffects& out);
+    void on_deadline(base::TimePoint now, LinkEffects& out);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    // Whether the topic takes another message of so many bytes now. If not, TopicRoom is reported when it does.
+    [[nodiscard]] bool take_room(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
+    // After a batch of inputs: lets those go on who were held back. Then reports, until there are none.
+    void release();
+    std::optional<TopicFlow> poll_flow(base::TimePoint now);
+
+    [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return by_connection_.contains(connection); }
+    [[nodiscard]] bool is_linked(const base::EndpointId& peer) const;
+    // The connection that we send on.
+    [[nodiscard]] std::optional<quic::ConnectionRef> current(const base::EndpointId& peer) const;
+    // Where the newest connection with the peer began. Absent: there is none.
+    [[nodiscard]] std::optional<base::SocketAddr> source_of(const base::EndpointId& peer) const;
+    // When anything that authenticated last came from the peer.
+    [[nodiscard]] std::optional<base::TimePoint> last_heard(const base::EndpointId& peer) const;
+    [[nodiscard]] std::vector<base::EndpointId> peers_at(const base::SocketAddr& remote) const;
+    // Whose current connection uses one of these IP addresses, at either end.
+    [[nodiscard]] std::vector<base::EndpointId> peers_over(const std::vector<base::SocketAddr>& ips) const;
+    void count_held(HeldBytes& out) const;
+    [[nodiscard]] const LinkCounters& counters() const { return counters_; }
+    // True while bytes wait to be sent or streams wait to be finished.
+    [[nodiscard]] bool is_draining() const;
+    // Streams, ours and the peers', and connections to peers for which `wanted` holds: for the ledger's invariants.
+    [[nodiscard]] std::size_t streams() const;
+    [[nodiscard]] std::size_t links_to(const std::function<bool(const base::EndpointId&)>& wanted) const;
+    // Connections that nobody needs any more, and that end within kDrainMax.
+    [[nodiscard]] std::size_t retiring() const { return close_by_.size(); }
+    [[nodiscard]] std::size_t peers() const { return peers_.size(); }
+    // Messages that wait for a connection or a stream.
+    [[nodiscard]] std::size_t queued() const;
+
+private:
+    struct Outgoing {  // Our stream for a topic.
+        quic::StreamRef stream;
+        base::Bytes pending;    // Accepted from the core; QUIC has taken the first `taken` bytes of it.
+        std::size_t taken = 0;  // Less than a half, unless it is all.
+        bool fin = false;       // Finish once nothing waits.
+        bool fin_sent = false;
+        [[nodiscard]] base::ByteView waiting() const { return base::ByteView(pending).subspan(taken); }
+    };
+    struct Incoming {  // The peer's stream.
+        std::optional<base::TopicId> topic;
+        wire::FrameReader reader;
+    };
+    enum class Retirement { none, superseded, dropped };
+    struct Link {  // One connection.
+        base::EndpointId peer;
+        quic::Origin origin = quic::Origin::outgoing;
+        base::TimePoint made;
+        base::SocketAddr source;
+        std::size_t unproven_bytes = 0;  // Received while the peer was no neighbour yet.
+        bool connected = false;
+        Retirement retirement = Retirement::none;
+        std::map<base::TopicId, Outgoing> outgoing;
+        std::map<quic::StreamRef, Incoming> incoming;
+        telemetry::LedgerEntry ledger_entry;
+    };
+    struct Queued {
+        base::TopicId topic;
+        base::Bytes frame;
+    };
+    struct Peer {
+        Peer(telemetry::Ledger& ledger)
+            : queue(kQueueWhileDialingMax), ledger_entry(ledger, telemetry::Kind::send_queue) {}
+        std::vector<quic::ConnectionRef> connections;  // Oldest first, retiring ones included.
+        std::optional<quic::ConnectionRef> current;
+        base::BoundedQueue<Queued> queue;  // While no connection, or no stream, is at hand.
+        telemetry::LedgerEntry ledger_entry;
+    };
+
+    Peer* find_or_dial(const base::EndpointId& id, base::TimePoint now, LinkEffects& out);
+    void drop_unproven(base::TimePoint now);
+    bool make_room(base::TimePoint now, LinkEffects& out);
+    bool dial(const base::EndpointId& id, Peer& peer, base::TimePoint now, LinkEffects& out);
+    bool try_send(Peer& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now);
+    Outgoing* outgoing_for(Peer& peer, const base::TopicId& topic);
+    void push(const TopicStream& stream, Outgoing& outgoing, base::TimePoint now);
+    void drain_queue(Peer& peer, base::TimePoint now);
+    [[nodiscard]] bool has_room(const base::TopicId& topic, base::TimePoint now) const;
+    // Many messages wait for the connection to some peer.
+    [[nodiscard]] bool is_crowded() const;
+    [[nodiscard]] static bool are_crossed(const Link& one, const Link& other);
+    void choose_current(Peer& peer, quic::ConnectionRef fresh, base::TimePoint now);
+    void retire(quic::ConnectionRef connection, Retirement retirement, base::TimePoint now);
+    void retire_renewed(const Peer& peer, base::TimePoint now);
+    void close_if_drained(quic::ConnectionRef connection, base::TimePoint now);
+    void end_drain(quic::ConnectionRef connection, base::TimePoint now, LinkEffects& out);
+    [[nodiscard]] static bool is_young(const Link& link, base::TimePoint now);
+    void close(quic::ConnectionRef connection, std::string_view why, base::TimePoint now);
+    [[nodiscard]] bool is_forsaken(const Link& link) const;
+    // True if the connection is the current one again.
+    bool go_back_to(quic::ConnectionRef connection, Link& link, base::TimePoint now);
+    void credit(const quic::StreamData& event, const base::EndpointId& from, const Incoming* incoming);
+    void take_frames(quic::ConnectionRef connection, quic::StreamRef stream, Link& link, Incoming& incoming,
+                     base::TimePoint now, LinkEffects& out);
+    bool take_frame(quic::ConnectionRef connection, Link& link, Incoming& incoming, const base::Bytes& body,
+                    base::TimePoint now, LinkEffects& out);
+    Link* find_link(quic::ConnectionRef connection);
+    void erase_link(quic::ConnectionRef connection);
+    void forget(const base::EndpointId& peer);
+
+    quic::Endpoint& endpoint_;
+    telemetry::Ledger& ledger_;
+    Candidates candidates_;
+    IsNeighbor is_neighbor_;
+    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Usually empty.
+    std::map<quic::ConnectionRef, Link> by_connection_;
+    std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Of those that retire; as a rule none.
+    std::map<base::EndpointId, Peer> peers_;
+    TopicPacing pacing_;
+    std::set<base::TopicId> refused_;  // Topics whose application waits for room; as many as it has joined.
+    LinkCounters counters_;
+};
+
+}  // namespace grapevine::transport

@@ -1,0 +1,60 @@
+// Who is kept out of sessions, and how: those turned away, and those put out.
+
+#include <algorithm>
+#include <utility>
+
+#include "kernel/transport/mesh_sessions.hpp"
+#include "kernel/wire/mesh.hpp"
+
+namespace grapevine::transport {
+
+// Who dialled us reads why; whom we dialled has no more to say to us than we to it.
+void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal,
+                             base::TimePoint now, SessionEffects& out) {
+    Session& session = sessions_.at(connection);
+    session.turned_away = true;
+    session.refused = true;
+    if (session.origin == quic::Origin::incoming) return refuse(connection, stream, refusal);
+    endpoint_.close(connection, kCloseRefused, refusal.text, now);
+    end_session(connection, "the peer is not admitted to this mesh", now, out);
+}
+
+std::optional<quic::ConnectionRef> MeshSessions::guest_to_go(const base::SocketAddr& newcomer) const {
+    if (const auto next = guests_.next_to_go(); guests_.owes_room(next.source, newcomer)) return next.key;
+    // In a source that holds fewer than the newcomer's, an idle session is about to be used, or will end soon.
+    for (const auto& guest : guests_.places())
+        if (sessions_.at(guest.key).is_idle() && !guests_.owes_room(newcomer, guest.source)) return guest.key;
+    return std::nullopt;
+}
+
+std::size_t MeshSessions::Session::buffered_bytes() const {
+    std::size_t bytes = 0;
+    for (const auto& [stream, exchange] : exchanges)
+        bytes += exchange.reader.allocated_bytes() + exchange.pending.capacity();
+    return bytes;
+}
+
+void MeshSessions::count_held(HeldBytes& out) const {
+    for (const auto& [connection, session] : sessions_)
+        out[connection] += session.buffered_bytes() + endpoint_.unacknowledged_answers(connection);
+}
+
+void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, base::TimePoint now,
+                                  SessionEffects& out) {
+    std::vector<quic::ConnectionRef> ended;
+    for (const auto& [connection, session] : sessions_)
+        if (!peer || session.peer == *peer) ended.push_back(connection);
+    for (const auto connection : ended) {
+        ++counters_.closed_by_admission;
+        sessions_.at(connection).refused = peer.has_value();
+        endpoint_.close(connection, kCloseRefused, wire::kDenialText, now);
+        end_session(connection, "not admitted any more", now, out);
+    }
+}
+
+void MeshSessions::give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out) {
+    const auto found = by_peer_.find(peer);
+    if (found != by_peer_.end()) on_silent(found->second, "the peer did not answer", now, out);
+}
+
+}  // namespace grapevine::transport

@@ -1,0 +1,120 @@
+#pragma once
+
+// The vocabulary of sessions of the mesh service: what they report, their limits and counters.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "kernel/node/exchange.hpp"
+#include "kernel/node/node_types.hpp"
+#include "kernel/wire/mesh.hpp"
+#include "net/quic/quic_types.hpp"
+
+namespace grapevine::transport {
+
+inline constexpr base::Duration kMeshIdle = std::chrono::seconds(10);
+inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
+inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);        // For all turns of one exchange.
+inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Twice that is a link's detection.
+inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
+inline constexpr std::size_t kMeshRequestsMax = 32;
+inline constexpr std::size_t kMeshConnectionsMax = 256;  // That this node dialled, and as many of peers that greeted.
+inline constexpr std::string_view kDeadlinePassed = "deadline passed";  // The error of a request without an answer.
+
+// Codes with which sessions and their streams are closed.
+inline constexpr std::uint64_t kCloseIdle = 0;
+inline constexpr std::uint64_t kCloseViolation = 1;
+inline constexpr std::uint64_t kCloseRefused = 2;
+
+using node::PeerRole;
+// What the node says of peers.
+struct PeerPolicy {
+    std::function<node::Judgement(const base::EndpointId&, const wire::Hello&, node::Caller, base::TimePoint)> judge;
+    std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // What our hello to the peer shows.
+};
+// Both hellos are said, whoever dialled.
+struct SessionBegan {
+    node::Peer peer;
+};
+// A hello was not good enough.
+struct SessionDenied {
+    base::EndpointId peer;
+    std::string why;
+};
+struct RefusedByPeer {  // It does not admit this node.
+    base::EndpointId peer;
+    wire::Refused refusal;
+};
+
+// Exchanges (kernel/node/exchange.hpp).
+struct FrameCame {
+    node::Peer from;
+    node::ExchangeId exchange;
+    wire::MeshFrame frame;
+};
+struct ExchangeOver {  // Once for each; `error` is empty where both sides had said all.
+    base::EndpointId peer;
+    node::ExchangeId exchange;
+    std::string error;
+};
+
+struct SessionDialled {
+    quic::ConnectionRef connection;
+    base::EndpointId peer;
+    quic::TrafficClass use = quic::TrafficClass::membership;
+};
+// The session that we dialled for want_session(), greeted.
+struct SessionUp {
+    base::EndpointId peer;
+    quic::ConnectionRef connection;
+    std::uint64_t incarnation = 0;
+};
+// lost: it was up, or might have been. unreachable: it could not be made. refused: the peer does not admit us.
+enum class SessionEnd : std::uint8_t { lost, unreachable, refused };
+// It came to nothing, or ended.
+struct SessionDown {
+    base::EndpointId peer;
+    SessionEnd end = SessionEnd::lost;
+    std::string error;
+};
+// Who has opened a stream.
+struct Sender {
+    base::EndpointId peer;
+    std::uint64_t incarnation = 0;  // Random, and another one after each start of the peer.
+    PeerRole standing = PeerRole::visitor;
+    std::string mesh{}, type{};  // As its hello says.
+};
+// Any session, whoever dialled it.
+struct SessionEnded {
+    quic::ConnectionRef connection;
+    base::EndpointId peer;
+    std::optional<PeerRole> standing;  // Absent: it had not begun.
+};
+
+// A session that we dialled has fallen silent, and is kept for its isolated streams only. SessionDown follows.
+struct SessionParked {
+    quic::ConnectionRef connection;
+};
+
+using SessionEffect = std::variant<FrameCame, ExchangeOver, SessionDialled, SessionBegan, SessionDenied, RefusedByPeer,
+                                   SessionUp, SessionDown, SessionEnded, SessionParked>;
+using SessionEffects = std::vector<SessionEffect>;
+
+struct SessionCounters {
+    std::uint64_t dials = 0, members_greeted = 0, visitors_greeted = 0;
+    std::uint64_t refused_version = 0, refused_by_peer = 0, refused_outsider = 0;
+    std::uint64_t closed_by_admission = 0, bad_frames = 0, unknown_frames = 0, stream_timeouts = 0;
+    std::uint64_t requests_dropped = 0, connections_refused = 0, silent = 0;
+    std::uint64_t dropped_for_room = 0;  // Sessions.
+    std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
+};
+
+}  // namespace grapevine::transport

@@ -1,0 +1,124 @@
+#pragma once
+
+// Back-pressure for a gossip topic when a neighbour reads more slowly than messages arrive.
+//
+// Rules
+//  1. A stream is *full* when QUIC has 1 MiB buffered for it and accepts no more. A topic has room while none of its
+//     streams is full.
+//  2. Without room, this node's broadcasts are refused until the topic is ready again, and neighbours get no
+//     flow-control credit. So back-pressure reaches the author over any number of hops, and accepted messages are not
+//     lost.
+//  3. An author may broadcast kBurstMessages and kBurstBytes in kBurstTime. A lazy peer asks for a message only after a
+//     while, and it must then still be in the stores (kernel/broadcast/message_store.hpp).
+//  4. A stream that accepts less than kProgressBytes in kStallMax no longer holds up the topic. It misses the messages
+//     that do not fit, until it has caught up. Both changes are reported.
+//
+// The state is bounded by the numbers of links, topics and incoming streams.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "kernel/node/node_types.hpp"
+#include "net/quic/quic_types.hpp"
+
+namespace grapevine::transport {
+
+// How the application's topics flow. Room: a topic whose broadcast was refused as `exhausted` takes
+// messages again. Behind: a neighbour takes so little that the others no longer wait for it. Missed: it takes
+// everything again, or is gone, and has lost so many messages.
+struct TopicRoom {
+    base::TopicId topic;
+};
+struct TopicPeerBehind {
+    base::TopicId topic;
+    base::EndpointId peer;
+};
+struct TopicPeerMissed {
+    base::TopicId topic;
+    base::EndpointId peer;
+    std::uint64_t messages = 0;
+};
+using TopicFlow = std::variant<TopicRoom, TopicPeerBehind, TopicPeerMissed>;
+
+// Together 50 KiB/s: a link that carries less is no use to a topic that fills it. A guess.
+inline constexpr base::Duration kStallMax = std::chrono::seconds(5);
+inline constexpr std::size_t kProgressBytes = 256 * 1024;
+
+// 8 MiB/s, 4,096 messages a second: half of what is stored, or less, in more time than an announced message takes to be
+// asked for over a slow link.
+inline constexpr std::size_t kBurstBytes = 2 * 1024 * 1024;
+inline constexpr std::size_t kBurstMessages = 1024;
+inline constexpr base::Duration kBurstTime = std::chrono::milliseconds(250);
+
+// Our stream of a topic on a connection.
+struct TopicStream {
+    base::TopicId topic;
+    quic::ConnectionRef connection;
+    base::EndpointId peer;
+    friend auto operator<=>(const TopicStream&, const TopicStream&) = default;
+};
+
+class TopicPacing {
+public:
+    // QUIC took so many bytes, and so many still wait.
+    void on_written(const TopicStream& stream, std::size_t taken, std::size_t waiting, base::TimePoint now);
+    // A message did not fit.
+    void on_missed(const TopicStream& stream);
+    void forget(const TopicStream& stream);
+    void forget(quic::ConnectionRef connection);
+
+    [[nodiscard]] bool has_room(const base::TopicId& topic) const;
+    // For what this neighbour sends: it does not wait for itself, or two could wait for each other.
+    [[nodiscard]] bool has_room_for(const base::TopicId& topic, const base::EndpointId& sender) const;
+
+    [[nodiscard]] bool may_broadcast(const base::TopicId& topic, base::TimePoint now) const;
+    void on_broadcast(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> burst_end(const base::TopicId& topic) const;
+
+    // Received bytes that are credited later. release() has those whose time has come.
+    struct Held {
+        quic::ConnectionRef connection;
+        quic::StreamRef stream;
+        std::size_t bytes = 0;
+    };
+    void hold(const base::TopicId& topic, const base::EndpointId& sender, const Held& held);
+    std::vector<Held> release();
+
+    void on_deadline(base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+    // Neighbours that fell behind, and what they missed.
+    std::optional<TopicFlow> poll();
+
+private:
+    struct Full {
+        base::TimePoint since;
+        std::size_t taken = 0;
+    };
+    using Behind = std::map<TopicStream, std::uint64_t>;  // Messages missed.
+
+    void fall_behind(const TopicStream& stream);
+    Behind::iterator end(Behind::iterator stream);
+
+    struct Burst {
+        base::TimePoint until;
+        std::size_t bytes = 0;
+        std::size_t messages = 0;
+    };
+    std::map<base::TopicId, Burst> bursts_;  // Of topics on which we broadcast lately.
+    std::map<TopicStream, Full> full_;       // As a rule none.
+    Behind behind_;                          // Likewise; none of them in full_.
+    using HeldStreams = std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, std::size_t>;
+    std::map<std::pair<base::TopicId, base::EndpointId>, HeldStreams> held_;  // By sender.
+    std::deque<TopicFlow> reports_;
+};
+
+}  // namespace grapevine::transport

@@ -1,0 +1,290 @@
+#include "kernel/wire/digest.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/assert.hpp"
+#include "base/encoding.hpp"
+#include "base/wire/envelope.hpp"
+#include "base/wire/postcard.hpp"
+#include "base/wire/trace_codec.hpp"
+#include "net/wire/addr_codec.hpp"
+
+namespace grapevine::wire {
+
+namespace {
+
+constexpr std::string_view kDomain = "grapevine statement 1";
+constexpr std::size_t kTypicalBody = 384;
+
+bool is_name_start(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+}
+bool is_name_part(char c) {
+    return is_name_start(c) || c == '-';
+}
+
+bool is_name(std::string_view text) {
+    return !text.empty() && text.size() <= kNameMax && is_name_start(text.front()) &&
+           std::all_of(text.begin(), text.end(), is_name_part);
+}
+
+void write(Writer& out, const Load& load) {
+    out.varint(load.cpu_millicores);
+    out.varint(load.memory_kib);
+    out.varint(load.cpu_budget_millicores);
+    out.varint(load.memory_budget_kib);
+}
+
+void write_ticket(TrailingFields& fields, const base::Bytes& ticket) {
+    if (ticket.empty()) return fields.absent();
+    fields.present().bytes(ticket);
+}
+
+base::Bytes read_ticket_field(Reader& in) {
+    if (!in.has_trailing("ticket")) return {};
+    const base::ByteView ticket = in.bytes("ticket", kAdmissionTicketMax);
+    return {ticket.begin(), ticket.end()};
+}
+
+void write_upkeep(TrailingFields& fields, Upkeep upkeep) {
+    if (upkeep == Upkeep::refresh) return fields.absent();
+    fields.present().u8(static_cast<std::uint8_t>(upkeep));
+}
+
+Upkeep read_upkeep(Reader& in) {
+    if (!in.has_trailing("upkeep")) return Upkeep::refresh;
+    return static_cast<Upkeep>(std::min(in.u8("upkeep"), static_cast<std::uint8_t>(Upkeep::by_links)));
+}
+
+void write(Writer& out, const Digest& digest) {
+    out.u8(digest.version);
+    out.text(digest.mesh);
+    out.text(digest.type);
+    out.varint(digest.sequence.value);
+    out.u8(static_cast<std::uint8_t>(digest.presence));
+    out.varint(digest.started_unix_ms);
+    write(out, digest.addrs);
+    out.varint(digest.neighbors.size());
+    for (const auto& id : digest.neighbors)
+        out.raw(id.view());
+    out.varint(digest.messages_sent);
+    out.varint(digest.messages_received);
+    write(out, digest.load);
+    TrailingFields fields(out);
+    write_context(fields, digest.context);
+    write_ticket(fields, digest.ticket);
+    write_release(fields, digest.release);
+    write_upkeep(fields, digest.upkeep);
+    if (digest.is_observed)
+        fields.present();
+    else
+        fields.absent();
+    if (digest.services.empty())
+        fields.absent();
+    else
+        fields.present().varint(digest.services.size());
+    for (const std::string& service : digest.services)
+        out.text(service);
+    if (digest.holdings == Holdings{}) return;
+    fields.present().varint(digest.holdings.publishes.bits);
+    out.varint(digest.holdings.keeps.bits);
+    out.varint(digest.holdings.elsewhere);
+    out.varint(digest.holdings.retired.bits);
+    out.varint(digest.holdings.sole.bits);
+}
+
+void write(Writer& out, const Accusation& accusation) {
+    out.u8(accusation.version);
+    out.text(accusation.mesh);
+    out.raw(accusation.accused.view());
+    out.varint(accusation.sequence.value);
+    out.u8(static_cast<std::uint8_t>(accusation.phase));
+    out.u8(static_cast<std::uint8_t>(accusation.reason));
+    write_context(out, accusation.context);
+}
+
+Load read_load(Reader& in) {
+    Load load;
+    load.cpu_millicores = in.u32("cpu");
+    load.memory_kib = in.u32("memory");
+    load.cpu_budget_millicores = in.u32("cpu budget");
+    load.memory_budget_kib = in.u32("memory budget");
+    return load;
+}
+
+std::vector<base::EndpointId> read_neighbors(Reader& in) {
+    const std::size_t count = in.count("neighbours", kDigestNeighborsMax);
+    std::vector<base::EndpointId> out;
+    for (std::size_t i = 0; i < count && in.ok(); ++i)
+        out.push_back(in.id<base::EndpointId>("neighbour"));
+    return out;
+}
+
+// What can be wrong besides the form; the Reader holds the form's error.
+struct Check {
+    std::optional<SignedMessageError> error;
+    void refuse(SignedMessageFault fault, std::string message) {
+        if (!error) error = SignedMessageError{fault, std::move(message)};
+    }
+};
+
+void check_version(std::uint8_t version, const Reader& in, Check& check) {
+    if (in.ok() && version != kDigestVersion)
+        check.refuse(SignedMessageFault::unknown_version, "signed message: version " + std::to_string(version) +
+                                                              " where " + std::to_string(kDigestVersion) + " is known");
+}
+
+// Any length is read, so that a name that is too long counts as a bad name and not as a broken body.
+std::string read_name(Reader& in, std::string_view what, Check& check) {
+    const base::ByteView text = in.bytes(what, kSignedMessageMax);
+    auto name = parse_name(what, base::as_text(text));
+    if (name) return *std::move(name);
+    if (in.ok()) check.refuse(SignedMessageFault::bad_name, "signed message: " + name.error().message);
+    return {};
+}
+
+Digest read_digest(Reader& in, Check& check) {
+    Digest digest;
+    digest.version = in.u8("version");
+    check_version(digest.version, in, check);
+    digest.mesh = read_name(in, "mesh", check);
+    digest.type = read_name(in, "type", check);
+    digest.sequence = Sequence{in.u64("sequence")};
+    digest.presence = static_cast<Presence>(in.discriminant_or("presence", 2, 0));
+    digest.started_unix_ms = in.u64("start time");
+    digest.addrs = read_transport_addrs(in, kDigestAddrsMax);
+    digest.neighbors = read_neighbors(in);
+    digest.messages_sent = in.u64("messages sent");
+    digest.messages_received = in.u64("messages received");
+    digest.load = read_load(in);
+    digest.context = read_context(in);
+    digest.ticket = read_ticket_field(in);
+    digest.release = read_release(in);
+    digest.upkeep = read_upkeep(in);
+    digest.is_observed = in.has_trailing("observed");
+    digest.services.resize(in.has_trailing("services") ? in.count("services", kDigestServiceBytesMax / 2) : 0);
+    for (std::string& service : digest.services)
+        service = read_name(in, "service", check);
+    if (!check_services(digest.services)) in.fail("services", "are too many");
+    if (in.has_trailing("holdings"))
+        digest.holdings = {
+            {in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}, {in.u64("sole")}};
+    return digest;
+}
+
+Accusation read_accusation(Reader& in, Check& check) {
+    Accusation accusation;
+    accusation.version = in.u8("version");
+    check_version(accusation.version, in, check);
+    accusation.mesh = read_name(in, "mesh", check);
+    accusation.accused = in.id<base::EndpointId>("accused");
+    accusation.sequence = Sequence{in.u64("sequence")};
+    accusation.phase = static_cast<AccusationPhase>(in.discriminant("phase", 2));
+    accusation.reason = static_cast<AccusationReason>(in.discriminant_or("reason", 3, 0));
+    accusation.context = read_context(in);
+    return accusation;
+}
+
+tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string message) {
+    return tl::unexpected<SignedMessageError>(SignedMessageError{fault, std::move(message)});
+}
+
+tl::expected<Claim, SignedMessageError> read_claim(std::uint8_t kind, base::ByteView body) {
+    Reader in(kind == kDigestKind ? "digest" : "accusation", body);
+    Check check;
+    Claim claim;
+    if (kind == kDigestKind)
+        claim = read_digest(in, check);
+    else
+        claim = read_accusation(in, check);
+    // A later version may have another form, and a refused name is no broken form: what was found first is the cause.
+    if (check.error) return tl::unexpected(*check.error);
+    if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
+    return claim;
+}
+
+void normalize(Digest& digest) {
+    GRAPEVINE_ASSERT(is_name(digest.mesh) && is_name(digest.type), "a digest is made with valid names only");
+    digest.addrs = normal_addrs(std::move(digest.addrs), kDigestAddrsMax);
+    if (digest.neighbors.size() > kDigestNeighborsMax) digest.neighbors.resize(kDigestNeighborsMax);
+    digest.context = carried(digest.context);
+    GRAPEVINE_ASSERT(digest.ticket.size() <= kAdmissionTicketMax, "a ticket that was examined has its limit");
+}
+
+void normalize(Accusation& accusation) {
+    GRAPEVINE_ASSERT(is_name(accusation.mesh), "an accusation is made with a valid name only");
+    accusation.context = carried(accusation.context);
+}
+
+}  // namespace
+
+base::Result<std::string> parse_name(std::string_view what, std::string_view text) {
+    if (is_name(text)) return std::string(text);
+    return base::invalid(std::string(what) + " '" + base::printable(text) + "': must match [a-z0-9][a-z0-9-]{0,62}");
+}
+
+base::Status check_services(const std::vector<std::string>& services) {
+    std::size_t bytes = 0;
+    for (const std::string& service : services) {
+        if (const auto name = parse_name("service", service); !name) return tl::unexpected(name.error());
+        bytes += service.size() + 1;
+    }
+    if (bytes <= kDigestServiceBytesMax) return {};
+    return base::invalid("services: their names, with one separator each, may have " +
+                         std::to_string(kDigestServiceBytesMax) + " characters in all");
+}
+
+SignedMessage sign(const base::SecretKey& key, Claim claim) {
+    Writer body(kTypicalBody);
+    std::visit(
+        [&](auto& value) {
+            normalize(value);
+            write(body, value);
+        },
+        claim);
+    const std::uint8_t kind = std::holds_alternative<Digest>(claim) ? kDigestKind : kAccusationKind;
+    return SignedMessage{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
+}
+
+std::string_view name(SignedMessageFault fault) {
+    switch (fault) {
+        case SignedMessageFault::malformed: return "malformed";
+        case SignedMessageFault::oversized: return "oversized";
+        case SignedMessageFault::unknown_version: return "unknown_version";
+        case SignedMessageFault::unknown_kind: return "unknown_kind";
+        case SignedMessageFault::bad_signature: return "bad_signature";
+        case SignedMessageFault::bad_name: return "bad_name";
+    }
+    return "unknown";
+}
+
+tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView bytes,
+                                                                    base::VerificationMemo* memo) {
+    if (bytes.size() > kSignedMessageMax)
+        return refuse(SignedMessageFault::oversized, "signed message: " + std::to_string(bytes.size()) +
+                                                         " bytes where " + std::to_string(kSignedMessageMax) +
+                                                         " are allowed");
+    const auto envelope = read_envelope("signed message", bytes, kSignedMessageMax);
+    if (!envelope) return refuse(SignedMessageFault::malformed, envelope.error().message);
+    if (envelope->kind != kDigestKind && envelope->kind != kAccusationKind)
+        return refuse(SignedMessageFault::unknown_kind,
+                      "signed message: unknown kind " + std::to_string(envelope->kind));
+    auto claim = read_claim(envelope->kind, envelope->body);
+    if (!claim) return tl::unexpected(claim.error());
+    if (!signature_holds(kDomain, *envelope, bytes, memo))
+        return refuse(SignedMessageFault::bad_signature,
+                      "signed message: not signed by " + envelope->signer.short_hex());
+    return SignedMessage{envelope->signer, *std::move(claim), base::Bytes(bytes.begin(), bytes.end())};
+}
+
+std::optional<SignedMessageOrigin> origin_of(base::ByteView bytes) {
+    if (bytes.size() > kSignedMessageMax) return std::nullopt;
+    const auto envelope = read_envelope("signed message", bytes, kSignedMessageMax);
+    if (!envelope || (envelope->kind != kDigestKind && envelope->kind != kAccusationKind)) return std::nullopt;
+    const auto claim = read_claim(envelope->kind, envelope->body);
+    if (!claim) return std::nullopt;
+    return SignedMessageOrigin{envelope->signer, std::visit([](const auto& value) { return value.context; }, *claim)};
+}
+
+}  // namespace grapevine::wire

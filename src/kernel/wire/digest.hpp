@@ -1,0 +1,167 @@
+#pragma once
+
+// The signed messages on a mesh's topic. A *digest* is a signed node record with a sequence number. An *accusation*
+// says that another node does not answer.
+//
+// The envelope is kind u8, the signer's id (32 bytes), the body (length and bytes), and a signature (64 bytes) over
+// "grapevine statement 1" || kind || body. The body is forwarded exactly as it was signed. Bytes after its known fields
+// are ignored, so fields can be added without a new version. The envelope is canonical (envelope.hpp).
+//
+// The body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 ·
+// list of addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU
+// budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes) · list of
+// services · holdings (tenants published u64, tenants kept u64, elsewhere u32, tenants retired u64, sole u64).
+//
+// The body of an accusation (kind 2): version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 ·
+// context.
+//
+// The context (base/wire/trace_codec.hpp) is that of the author's span. It is signed, so nobody can move the message to
+// another trace. The admission ticket is its whole envelope (services/admission/wire/admission.hpp), and is empty in an
+// open mesh. The context and all later fields are TrailingFields (base/wire/postcard.hpp). The largest allowed digest
+// still fits the limit of a signed message.
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ed25519.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/trace_context.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/wire/release.hpp"
+#include "kernel/wire/topic_names.hpp"
+#include "net/wire/addr.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::uint8_t kDigestVersion = 1;
+inline constexpr std::uint8_t kDigestKind = 1;  // Of an envelope.
+inline constexpr std::uint8_t kAccusationKind = 2;
+inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes and node types.
+inline constexpr std::size_t kDigestAddrsMax = 8;
+inline constexpr std::size_t kDigestNeighborsMax = 16;
+inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Of all names, with one more for each.
+// Bytes of one envelope. Target for a digest: 512 with seven neighbours.
+inline constexpr std::size_t kSignedMessageMax = 2048;
+inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: enough for the longest names, and eight types.
+inline constexpr std::string_view kGatewayType = "gateway";
+
+// [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
+base::Result<std::string> parse_name(std::string_view what, std::string_view text);
+// Each is such a name, and together they fit a digest.
+base::Status check_services(const std::vector<std::string>& services);
+
+// Grows by one with every signed message of a node about itself; the larger wins, whatever any clock says.
+struct Sequence {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const Sequence&, const Sequence&) = default;
+};
+
+// What a later release adds reads as `present`.
+enum class Presence : std::uint8_t { present = 0, leaving = 1 };
+
+// How others know that the author is still there (kernel/directory/overlay.hpp). What a later release adds reads as
+// `by_links`.
+enum class Upkeep : std::uint8_t {
+    refresh = 0,   // It repeats its digest.
+    by_links = 1,  // It sends a digest only after a change. Its neighbours name it for as long as they hear it.
+};
+
+struct Load {
+    std::uint32_t cpu_millicores = 0;         // Own process, averaged since the last digest.
+    std::uint32_t memory_kib = 0;             // Own process, resident.
+    std::uint32_t cpu_budget_millicores = 0;  // 0: none stated.
+    std::uint32_t memory_budget_kib = 0;
+    friend bool operator==(const Load&, const Load&) = default;
+};
+
+struct Digest {
+    std::uint8_t version = kDigestVersion;
+    std::string mesh;
+    std::string type;
+    Sequence sequence;
+    Presence presence = Presence::present;
+    std::uint64_t started_unix_ms = 0;        // Tells lives apart, and is shown.
+    std::vector<TransportAddr> addrs;         // At most kDigestAddrsMax.
+    std::vector<base::EndpointId> neighbors;  // Active view, at most kDigestNeighborsMax.
+    std::uint64_t messages_sent = 0;
+    std::uint64_t messages_received = 0;
+    Load load;
+    base::TraceContext context{};
+    base::Bytes ticket{};  // Unexamined, at most kAdmissionTicketMax; empty: none.
+    Release release{};     // That the author runs.
+    Upkeep upkeep = Upkeep::refresh;
+    bool is_observed = false;  // Somebody follows the mesh through this node, and wants to see its members' loads.
+    std::vector<std::string> services{};  // That the author offers; see check_services().
+    Holdings holdings{};
+    friend bool operator==(const Digest&, const Digest&) = default;
+};
+
+enum class AccusationPhase : std::uint8_t { suspected = 0, confirmed = 1 };
+// What a later release adds reads as `silent`.
+enum class AccusationReason : std::uint8_t { silent = 0, unreachable = 1, connection_lost = 2 };
+
+// "I, the signer, can no longer hear `accused`, whose sequence I know to be `sequence`."
+struct Accusation {
+    std::uint8_t version = kDigestVersion;
+    std::string mesh;
+    base::EndpointId accused;
+    Sequence sequence;
+    AccusationPhase phase = AccusationPhase::suspected;
+    AccusationReason reason = AccusationReason::silent;
+    base::TraceContext context{};
+    friend bool operator==(const Accusation&, const Accusation&) = default;
+};
+
+using Claim = std::variant<Digest, Accusation>;
+
+// A signed message whose signature was checked, with its bytes as signed.
+struct SignedMessage {
+    base::EndpointId signer;
+    Claim claim;
+    base::Bytes envelope;
+    friend bool operator==(const SignedMessage&, const SignedMessage&) = default;
+};
+
+// Signs a claim. Names must be valid (our own bug otherwise). A digest's addresses are sorted, and lists over their
+// limit are cut, in the envelope and in the claim returned.
+SignedMessage sign(const base::SecretKey& key, Claim claim);
+
+enum class SignedMessageFault : std::uint8_t {
+    malformed,
+    oversized,
+    unknown_version,
+    unknown_kind,
+    bad_signature,
+    bad_name
+};
+inline constexpr std::size_t kSignedMessageFaults = 6;
+std::string_view name(SignedMessageFault fault);
+
+// Why a signed message is refused, for counting by cause.
+struct SignedMessageError {
+    SignedMessageFault fault = SignedMessageFault::malformed;
+    std::string message;
+};
+// Checks size, form, version and names first, because they are cheap, and the signature last; nothing is returned
+// unless all hold.
+// A signature that `memo` knows is not verified again; one that holds is added.
+tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView envelope,
+                                                                    base::VerificationMemo* memo = nullptr);
+
+// Who says a signed message, and in which span: for tracing only, since the signature is not verified. Nothing for what
+// has not the form of a signed message.
+struct SignedMessageOrigin {
+    base::EndpointId signer;
+    base::TraceContext context;
+};
+std::optional<SignedMessageOrigin> origin_of(base::ByteView envelope);
+
+}  // namespace grapevine::wire

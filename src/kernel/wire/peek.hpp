@@ -1,0 +1,28 @@
+#pragma once
+
+// Reads a few fields of an envelope before its signature is checked. A check takes 48 µs, a hundred times as long, so
+// messages that these fields rule out are refused first. The fields are never trusted.
+
+#include <optional>
+#include <string>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::wire {
+
+struct HeaderPeek {
+    base::EndpointId signer;
+    std::string mesh;
+    Sequence sequence;                        // Of the signer in a digest, of the accused in an accusation.
+    std::optional<base::EndpointId> accused;  // Absent in a digest.
+    AccusationPhase phase = wire::AccusationPhase::suspected;
+    std::uint64_t started_unix_ms = 0;  // Of a digest.
+};
+
+// Nothing when the bytes have not the form of kernel/wire/digest.hpp, version 1; open_signed_message then says what is
+// wrong.
+std::optional<HeaderPeek> peek_header(base::ByteView envelope);
+
+}  // namespace grapevine::wire

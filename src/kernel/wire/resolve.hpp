@@ -1,0 +1,77 @@
+#pragma once
+
+// The frames of a name lookup on ALPN grapevine/mesh/1. Each lookup has its own stream. Resolve is answered with
+// Resolved, or with Refused (kernel/wire/mesh.hpp).
+//
+//   Resolve   name, hops u8, context
+//   Resolved  code u8, list of (age u32, envelope), text, context, times
+//
+// Bytes after the known fields are ignored. base/wire/trace_codec.hpp describes the context and the times.
+//
+// The decoder only requires a name to be non-empty, printable ASCII, so that later forms of names get an answer instead
+// of breaking the stream. A digest is sent in its author's signed envelope. Its age, in milliseconds since the answerer
+// received it, is unverified.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/trace_context.hpp"
+#include "base/wire/postcard.hpp"
+#include "base/wire/trace_codec.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::uint8_t kResolveTag = 0x21;
+inline constexpr std::uint8_t kResolvedTag = 0x22;
+inline constexpr std::size_t kResolveNameMax = 200;  // Bytes; the longest name has 192.
+inline constexpr std::size_t kResolvedDigestsMax = 16;
+inline constexpr std::size_t kResolveTextMax = 256;
+
+struct Resolve {
+    std::string name;
+    std::uint8_t hops = 0;  // How many more gateways the query may pass, the one that reads this included.
+    base::TraceContext context{};
+    friend bool operator==(const Resolve&, const Resolve&) = default;
+};
+
+enum class ResolveCode : std::uint8_t {
+    found = 0,
+    unknown_mesh = 1,
+    no_such_node = 2,
+    ambiguous = 3,
+    refused = 4,
+    busy = 5,
+    // The mesh is known, but none of its gateways that were asked gave an answer that counts. Also what the codes of
+    // later releases read as.
+    unreachable = 6,
+};
+inline constexpr std::size_t kResolveCodes = 7;
+std::string_view name(ResolveCode code);
+
+struct AgedDigest {
+    std::uint32_t age_ms = 0;
+    base::Bytes envelope;  // At most kSignedMessageMax.
+    friend bool operator==(const AgedDigest&, const AgedDigest&) = default;
+};
+
+struct Resolved {
+    ResolveCode code = ResolveCode::refused;
+    std::vector<AgedDigest> digests;  // At most kResolvedDigestsMax.
+    std::string text;                 // Printable ASCII, for people.
+    base::TraceContext context{};
+    std::optional<AnswerTimes> times{};
+    friend bool operator==(const Resolved&, const Resolved&) = default;
+};
+
+// Payloads. A caller keeps to the limits above; then a payload is within kMeshFrameMax.
+void write(Writer& out, const Resolve& resolve);
+void write(Writer& out, const Resolved& resolved);
+Resolve read_resolve(Reader& in);
+Resolved read_resolved(Reader& in);
+
+}  // namespace grapevine::wire

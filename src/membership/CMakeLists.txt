@@ -1,1 +1,0 @@
-grapevine_layer(membership DEPENDS base wire telemetry)

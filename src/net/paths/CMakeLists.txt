@@ -1,0 +1,1 @@
+grapevine_layer(paths DEPENDS net_wire telemetry)

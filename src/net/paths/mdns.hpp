@@ -1,0 +1,126 @@
+#pragma once
+
+// Multicast DNS (RFC 6762) and service discovery (RFC 6763): finding nodes on the local network. Sans-IO; what it hears
+// becomes hints for AddressLookup.
+//
+// Two services are published and understood:
+//
+//   <id>._irohv1._udp.local.      iroh's own (swarm-discovery). It names ids only.
+//   <id>._grapevine._udp.local.   the members of a mesh, found by the subtype _<topic>._sub._grapevine._udp.local.
+//
+// <id> and <topic> are base32. The topic is BLAKE3(mesh name), so the network reads no names of meshes.
+//
+// Rules
+//  1. A node without neighbours queries for its mesh after 20 to 120 ms (RFC 6762, section 5.2), then after 1 s, and
+//     then at intervals that double up to an hour. Another node's equal query suppresses its own. After look_up, the
+//     next query also asks for all nodes of iroh's service.
+//  2. To heal partitions, one member of a mesh (MeshView::speaks) queries in the same way, starting after
+//     `split_first`.
+//  3. A node answers after a random delay that grows with the number of responders, and not at all if `enough` others
+//     have answered. iroh does the same.
+//  4. Answers are always multicast, so a forged source address cannot direct traffic at a third party.
+//  5. Only the source address of an answer is used, so nobody can announce another host's address.
+//  6. A query has a random id instead of the RFC's zero, so that a node can recognize its own.
+//  7. iroh's service has a TTL of 0 and class IN without the cache-flush bit, as iroh expects.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/rng.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "net/paths/address_lookup.hpp"
+#include "net/wire/dns.hpp"
+
+namespace grapevine::paths {
+
+struct MdnsConfig {
+    std::size_t addrs_max = 16;      // Published.
+    std::size_t answerers_max = 64;  // Nodes whose answers are counted, of each service.
+    std::size_t enough_iroh = 2;     // As in iroh, where everybody asks every 0.7 s.
+    std::size_t enough_mesh = 4;
+    base::Duration query_first = std::chrono::seconds(1);
+    base::Duration query_max = std::chrono::hours(1);
+    base::Duration split_first = std::chrono::seconds(10);
+    base::Duration answer_min = std::chrono::milliseconds(20);
+    base::Duration answer_each = std::chrono::milliseconds(25);  // For each node that answers.
+    base::Duration answer_max = std::chrono::seconds(1);
+    base::Duration answerer_lifetime = std::chrono::minutes(2);
+};
+
+struct SendMulticast {
+    base::Bytes message;
+};
+using MdnsEffect = std::variant<SendMulticast, Hint>;
+using MdnsEffects = std::vector<MdnsEffect>;
+
+struct MdnsCounters {
+    std::uint64_t messages = 0, undecodable = 0;
+    std::uint64_t queries_sent = 0, answers_sent = 0, answers_withheld = 0;
+    std::uint64_t foreign_addresses = 0;  // Answers without their sender.
+    friend bool operator==(const MdnsCounters&, const MdnsCounters&) = default;
+};
+
+class Mdns {
+public:
+    // `topic` is the mesh's.
+    Mdns(const base::EndpointId& self, const base::TopicId& topic, const MdnsConfig& config, MeshView mesh,
+         base::Rng& rng);
+
+    // What is published. Nothing: no question is answered.
+    void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
+    enum class Search : std::uint8_t { nodes, splits };
+    // Begins anew, with short intervals.
+    void search(Search search, base::TimePoint now);
+    void search_again(base::TimePoint now) { search(search_, now); }
+
+    // Asks soon who is there, whatever the mesh.
+    void look_up(base::TimePoint now);
+
+    // `from` is the sender's address.
+    void on_message(base::ByteView bytes, const base::SocketAddr& from, base::TimePoint now, MdnsEffects& out);
+    void on_deadline(base::TimePoint now, MdnsEffects& out);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    [[nodiscard]] const MdnsCounters& counters() const { return counters_; }
+
+private:
+    struct Service {
+        wire::DnsName name;
+        std::size_t enough = 0;
+        std::optional<base::TimePoint> answer_at{};
+        std::size_t answers = 0;                              // By others, since the question.
+        std::map<base::EndpointId, base::TimePoint> heard{};  // Who answers, and until when that counts.
+    };
+
+    void on_query(const wire::DnsMessage& query, base::TimePoint now);
+    void on_answer(const wire::DnsMessage& answer, const base::SocketAddr& from, Service& service, base::TimePoint now,
+                   MdnsEffects& out);
+    void asked(Service& service, base::TimePoint now);
+    void ask(base::TimePoint now, MdnsEffects& out);
+    void answer(const Service& service, MdnsEffects& out);
+    void next_query(base::TimePoint now);
+    [[nodiscard]] bool is_of_mesh(const wire::DnsMessage& answer, const wire::DnsName& instance) const;
+
+    base::EndpointId self_;
+    MdnsConfig config_;
+    MeshView mesh_;
+    base::Rng& rng_;
+    Service iroh_;
+    Service grapevine_;
+    wire::DnsName subtype_;
+    std::vector<base::SocketAddr> addrs_;
+    Search search_ = Search::nodes;
+    std::optional<base::TimePoint> query_at_;
+    base::Duration interval_{};
+    bool asks_ids_ = false;  // With the next query.
+    std::uint16_t own_query_ = 0;
+    MdnsCounters counters_;
+};
+
+}  // namespace grapevine::paths

@@ -1,0 +1,334 @@
+#pragma once
+
+// Chooses the path for the datagrams to each connected peer. A peer can have several paths: direct addresses, and
+// relays (relay_addrs.hpp). QUIC is unaware of them; the owner tells its connections where to send.
+//
+// A path is validated by a *probe* (net/wire/path_probe.hpp), a challenge that the peer answers. Probes are
+// authenticated with keys from a connection with the peer, and a nonce ties each answer to its path.
+//
+// Rules
+//  1. Each side chooses the path on which it sends. One path is active, and the others are spare. After the first
+//     probe, all connections with the peer accept packets from any of its paths.
+//  2. No probes are sent while all is well. Traffic measures the active path, and a relay's own connection keeps it
+//     open.
+//  3. When the transport misses an acknowledgement or finds the path slow (on_quiet), all paths are probed, the active
+//     one first. If that does not answer within 1.5 round trips (between patience_min and patience_max), the best one
+//     that has answered replaces it.
+//  4. A challenge on another path suggests that the peer has a problem, so we probe our own path too. Otherwise only
+//     one direction of a broken path would heal at once.
+//  5. A direct path is preferred to a relay. Among equals, a path must be faster by a fifth and by rtt_gain_min to take
+//     over. A direct path that fails within steady_after is probably poor under load, which probes do not show. The
+//     relay is then kept for seek_first, and four times as long after each further failure, as in route flap damping
+//     (RFC 2439). It is also kept while the direct path is slower by patience_max.
+//  6. A direct path to a relayed peer is sought only for traffic that gains by it (path_search.hpp). A router does not
+//     announce a new address, so each search also asks two directly reached peers where they see us. They are also
+//     asked when a direct path fails and no other one answers.
+//  7. An address that has never answered is unverified, and may belong to a third party. It gets kUnverifiedChallenges
+//     each time it is named. config.unverified limits these per IP address or IPv6 /64, and config.unverified_of_peer
+//     per naming peer. Two suffice for hole punching: the first opens our NAT, and the peer's then gets in.
+//  8. A direct path carries only packets of a size that was validated (RFC 8899). The size is measured before the first
+//     use, and after each failure at most once in seek_first. A large challenge is followed by a small one. If only the
+//     small one is answered, the next smaller size is tried, so no timeout is needed. A path that cannot carry
+//     kPacketMin is *narrow*, and is the last resort.
+//  9. A peer that has never sent or answered a probe is taken for another implementation. Probing stops after
+//     kDeafChallenges.
+// 10. An *open* challenge is sent to many addresses at once (birthday_traversal.hpp). Whichever answers becomes a path.
+// 11. Beyond peers_max, a peer just uses the path by which it came. Beyond paths_max, a peer's oldest unvalidated path
+//     is dropped.
+// 12. A *knock* is a challenge with a public, fixed key, whose answer is shorter and carries no information. A peer
+//     that answers a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/bounded.hpp"
+#include "base/ids.hpp"
+#include "base/rng.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "base/token_bucket.hpp"
+#include "net/paths/path_search.hpp"
+#include "net/wire/path_probe.hpp"
+
+namespace grapevine::paths {
+
+inline constexpr std::size_t kPacketMin = 1200;  // What QUIC demands of every path (RFC 9000 section 14).
+inline constexpr std::size_t kPacketMax = wire::kProbeBytesMax;
+inline constexpr std::uint8_t kUnverifiedChallenges = 2;
+inline constexpr std::uint32_t kDeafChallenges = 48;
+// Datagrams with one challenge to a path in doubt: if a fifth of all is lost, one of sixty good paths is left in vain.
+inline constexpr std::size_t kDoubtCopies = 4;
+inline constexpr std::size_t kObserversAsked = 2;
+inline constexpr base::RateLimit kKnocksAnswered{20, 20};
+// A packet with this time to live passes the first router, and ends at the next one.
+inline constexpr std::uint8_t kFirstRouterOnly = 2;
+
+// Of the UDP port at which a datagram came in.
+enum class PortUse : std::uint8_t {
+    own,   // This node listens there.
+    side,  // Opened for one peer: it is part of the path.
+    lent,  // Opened for a peer that wants to know how it is seen there: its challenges are answered, and no more.
+};
+// What the answer to an open challenge is to tell.
+enum class OpenUse : std::uint8_t {
+    path,  // By which path the peer is reached.
+    view,  // Where the peer sees this node, above all from a port that is none of its paths.
+};
+
+struct PeerPathsConfig {
+    std::size_t peers_max = 4096;
+    std::size_t paths_max = 24;
+    base::RateLimit unverified{10, 40};
+    // What one peer may cause: two hole punches at once, each with paths_max / 2 addresses, and one every few seconds.
+    base::RateLimit unverified_of_peer{10, 60};
+    std::size_t unverified_ips_max = 1024;  // Whose budget is known. The fullest one is forgotten first.
+    base::Duration again = std::chrono::milliseconds(150);  // Until a challenge is repeated.
+    base::Duration patience_min = std::chrono::milliseconds(20);
+    base::Duration patience_max = std::chrono::milliseconds(300);
+    base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // As iroh's.
+    base::Duration seek_first = kSearchPauseMin;
+    base::Duration seek_max = kSearchPauseMax;
+    base::Duration steady_after = std::chrono::minutes(1);
+};
+
+struct Route {
+    base::SocketAddr local;  // Unspecified: the kernel chooses.
+    base::SocketAddr remote;
+    friend bool operator==(const Route&, const Route&) = default;
+};
+
+struct SendProbe {
+    Route route;
+    base::Bytes datagram;
+    std::uint8_t hop_limit = 0;  // 0: the usual one.
+    friend bool operator==(const SendProbe&, const SendProbe&) = default;
+};
+// All connections with the peer send there from now on, packets of at most `packet_max` bytes.
+struct UsePath {
+    base::EndpointId peer;
+    Route route;
+    std::size_t packet_max = kPacketMin;
+    friend bool operator==(const UsePath&, const UsePath&) = default;
+};
+// suggest() what is known of the peer, and do what `effort` says.
+struct SeekPaths {
+    base::EndpointId peer;
+    SearchEffort effort = SearchEffort::none;
+    bool is_repeated = false;  // A search was in vain before: no direct path has answered.
+    friend bool operator==(const SeekPaths&, const SeekPaths&) = default;
+};
+enum class PathCause : std::uint8_t { better, lost, narrow };
+struct PathChanged {
+    base::EndpointId peer;
+    base::SocketAddr from, to;
+    PathCause cause = PathCause::better;
+    base::Duration silence{};  // Of the path that was lost, since it was in doubt.
+    friend bool operator==(const PathChanged&, const PathChanged&) = default;
+};
+// Where the peer sees this node's own port, by the active path or as OpenUse::view asked. Other paths can have other
+// mappings: the announced address would change with each of them, and each change would begin another search.
+struct SeenAt {
+    base::EndpointId by;
+    base::SocketAddr address;
+    OpenUse asked = OpenUse::path;
+    friend bool operator==(const SeenAt&, const SeenAt&) = default;
+};
+struct KnockAnswered {
+    base::SocketAddr remote;
+    friend bool operator==(const KnockAnswered&, const KnockAnswered&) = default;
+};
+using PathEffect = std::variant<SendProbe, UsePath, SeekPaths, PathChanged, SeenAt, KnockAnswered>;
+using PathEffects = std::vector<PathEffect>;
+
+struct PathRow {
+    base::SocketAddr remote;
+    bool is_active = false;
+    bool is_doubted = false;
+    std::optional<base::TimePoint> answered_at;
+    std::optional<base::TimePoint> asked_at;
+    base::Duration rtt{};  // Zero: not measured by probes.
+    bool is_narrow = false;
+};
+
+struct PeerPathsCounters {
+    std::uint64_t challenges_sent = 0, challenges_received = 0, answers_received = 0;
+    std::uint64_t moved = 0, lost = 0;
+    std::uint64_t refused_full = 0, refused_unverified = 0;
+    std::uint64_t dropped_stranger = 0, dropped_forged = 0, dropped_late = 0;
+    friend bool operator==(const PeerPathsCounters&, const PeerPathsCounters&) = default;
+};
+
+class PeerPaths {
+public:
+    using Session = std::uint64_t;  // A connection with the peer; never used again.
+
+    PeerPaths(const PeerPathsConfig& config, base::Rng& rng)
+        : config_(config), rng_(rng), peers_(config.peers_max), unverified_(config.unverified_ips_max) {}
+
+    // A handshake over `route` is complete, so that path is proven.
+    void on_connected(Session session, const base::EndpointId& peer, const wire::ProbeKeys& keys, const Route& route,
+                      base::TimePoint now, PathEffects& out);
+    // The peer, if this was its last connection.
+    std::optional<base::EndpointId> on_closed(Session session);
+    // QUIC itself followed the peer to another address: one that does not know probes.
+    void on_moved(const base::EndpointId& peer, const Route& route);
+    // The transport waits in vain for an acknowledgement of the peer.
+    void on_quiet(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
+    // The peer is known to answer probes, though it may never have got one.
+    void expect_probes(const base::EndpointId& peer, PathEffects& out);
+    // Somebody who is not connected waits there: an empty datagram to each, within the budget for unverified addresses,
+    // makes the NATs in front of us take what comes from there for an answer.
+    void open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out);
+    // The same from a port of ours, for the first router alone.
+    void open_first_router(const Route& route, base::TimePoint now, PathEffects& out);
+    // Sends a probe there, within the budget for unverified addresses. KnockAnswered may follow.
+    void knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out);
+    // This node is seen at another address than before. A new port alone concerns only the paths in doubt: behind a
+    // symmetric NAT, each new peer sees one.
+    enum class AddressChange : std::uint8_t { port, ip };
+    void on_own_address(AddressChange change, base::TimePoint now);
+    // The peer is a neighbour, which is probed all the time; and an application has sent or received something.
+    void on_linked(const base::EndpointId& peer, base::TimePoint now);
+    void on_data(const base::EndpointId& peer, base::TimePoint now);
+    // What the last hole punch has told of both routers.
+    void on_routers(const base::EndpointId& peer, RouterPair routers);
+    [[nodiscard]] const PathSearch* search(const base::EndpointId& peer) const;
+    // Addresses that may lead to a connected peer. Those that stand for a relay are of this node's own making.
+    void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
+                 PathEffects& out);
+    void suggest(const base::EndpointId& peer, const Route& route, base::TimePoint now, PathEffects& out);
+    // Asks the active path alone. And when the last challenge was sent that it has answered.
+    void ask_active(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
+    // Absent: the peer is not connected. The next one takes the place of this one.
+    [[nodiscard]] std::optional<base::Bytes> open_challenge(const base::EndpointId& peer, OpenUse use);
+    // Whether a path by this port of ours works, or did when it was used last.
+    [[nodiscard]] bool uses_port(const base::EndpointId& peer, std::uint16_t port) const;
+    void on_port_closed(const base::EndpointId& peer, std::uint16_t port);
+    // This machine has other addresses than before: every path is in doubt.
+    void on_network_changed(base::TimePoint now, PathEffects& out);
+    // A datagram that is_path_probe(). Returns whose it is, if it is authentic.
+    std::optional<base::EndpointId> on_datagram(const Route& from, base::ByteView datagram, base::TimePoint now,
+                                                PathEffects& out, PortUse port = PortUse::own);
+
+    void on_deadline(base::TimePoint now, PathEffects& out);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    // Absent: there is no connection with it.
+    [[nodiscard]] std::optional<base::SocketAddr> active(const base::EndpointId& peer) const;
+    [[nodiscard]] std::vector<PathRow> rows(const base::EndpointId& peer) const;
+    // The relay is kept because a direct path has failed repeatedly.
+    [[nodiscard]] bool is_damped(const base::EndpointId& peer, base::TimePoint now) const;
+    // Whether it knows probes: it has sent one.
+    [[nodiscard]] bool speaks(const base::EndpointId& peer) const;
+    [[nodiscard]] std::size_t size() const { return peers_.size(); }
+    [[nodiscard]] const PeerPathsCounters& counters() const { return counters_; }
+
+private:
+    // When it is repeated, the time since `at` is added to its nonce. So an answer counts however long it waited in the
+    // queue of a slow link, and tells its own round trip.
+    struct Challenge {
+        std::uint64_t nonce = 0;
+        base::TimePoint at;
+    };
+    // The nonce of a large challenge is `nonce` plus its size, so that a late answer tells its size, too.
+    struct Measurement {
+        std::uint64_t nonce = 0;
+        std::optional<std::size_t> step;  // Which size is being tried.
+        base::TimePoint at;               // When that was sent.
+    };
+    struct OpenChallenge {
+        std::uint64_t nonce = 0;
+        OpenUse use = OpenUse::path;
+    };
+    struct Path {
+        Route route;
+        std::size_t packet_max = 0;  // That it is known to carry.
+        std::optional<Measurement> measurement;
+        bool is_narrow = false;
+        base::Duration rtt{};
+        std::optional<base::TimePoint> answered_at;
+        base::TimePoint proven_at;           // When the challenge was sent that was answered last.
+        std::optional<Challenge> challenge;  // While it is open.
+        std::optional<base::TimePoint> asked_at;
+        std::optional<base::TimePoint> again_at;
+        std::uint8_t unanswered = 0;
+    };
+    struct Keys {
+        Session session = 0;
+        wire::ProbeKeys keys;
+    };
+    struct Peer {
+        std::vector<Keys> sessions;  // Newest last.
+        std::vector<Path> paths;
+        base::SocketAddr active;
+        std::optional<base::TimePoint> doubted_at;  // The active one.
+        std::optional<base::TimePoint> decide_at;
+        PathSearch search;
+        base::TimePoint moved_at;
+        base::Duration damping{};  // For so long after moved_at, a relay is not left for a better path.
+        std::optional<OpenChallenge> open;
+        base::TokenBucket unverified;
+        std::uint32_t deaf = 0;              // Challenges before it ever said something.
+        bool speaks = false;                 // It did.
+        std::optional<base::TimePoint> due;  // Its entry in due_.
+    };
+    struct Owner {
+        base::EndpointId peer;
+        Session session = 0;
+    };
+
+    Path* find(Peer& peer, const base::SocketAddr& remote);
+    Path* add(Peer& peer, const Route& route);
+    void ask(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] bool may_send_unverified(base::SocketAddr to, base::TimePoint now);
+    void ask_again(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    void doubt(Peer& peer, base::TimePoint now, PathEffects& out);
+    void on_challenge(Peer& peer, const Keys& keys, const Route& from, const wire::PathProbe& probe, std::size_t bytes,
+                      PortUse port, base::TimePoint now, PathEffects& out);
+    void on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
+                        base::TimePoint now, PathEffects& out);
+    void on_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
+                   PortUse port, base::TimePoint now, PathEffects& out);
+    // peer_paths_sizes.cpp
+    void measure(Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    void try_size(Peer& peer, Path& path, std::size_t step, base::TimePoint now, PathEffects& out);
+    void on_too_large(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] bool take_size(const base::EndpointId& id, Peer& peer, Path& path, std::uint64_t nonce,
+                                 base::TimePoint now, PathEffects& out);
+    void on_knock(const Route& from, base::ByteView datagram, base::TimePoint now, PathEffects& out);
+
+    [[nodiscard]] static UsePath use(const base::EndpointId& id, const Path& path);
+    void consider(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now, PathEffects& out);
+    void decide(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out);
+    void move(const base::EndpointId& id, Peer& peer, Path& to, PathCause cause, base::TimePoint now, PathEffects& out);
+    [[nodiscard]] bool is_better(const Path& path, const Path& than) const;
+    [[nodiscard]] bool replaces(const Peer& peer, const Path& path, const Path& active, base::TimePoint now) const;
+    [[nodiscard]] base::Duration patience(Peer& peer) const;
+    // peer_paths_search.cpp
+    void seek(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out);
+    void ask_observers(base::TimePoint now, PathEffects& out);
+
+    void schedule(const base::EndpointId& id, Peer& peer);
+
+    PeerPathsConfig config_;
+    base::Rng& rng_;
+    base::BoundedMap<base::EndpointId, Peer> peers_;
+    std::map<Session, base::EndpointId> sessions_;
+    std::map<wire::ProbeTag, Owner> tags_;
+    std::set<std::pair<base::TimePoint, base::EndpointId>> due_;
+    base::BoundedMap<base::SocketAddr, base::TokenBucket> unverified_;  // By IP address or /64.
+    std::optional<std::uint64_t> knock_nonce_;
+    base::TokenBucket knocks_answered_;
+    PeerPathsCounters counters_;
+};
+
+}  // namespace grapevine::paths

@@ -1,0 +1,88 @@
+#pragma once
+
+// The types that port_mapper and upnp_mapper share: an IPv4 router, a request for a mapping, and the checks of its
+// answer.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/time.hpp"
+#include "net/wire/port_mapping.hpp"
+
+namespace grapevine::paths {
+
+// The route from this machine to everybody: its next hop, and the source address of what goes there.
+struct Gateway {
+    wire::Ipv4 router{};
+    wire::Ipv4 self{};
+    friend bool operator==(const Gateway&, const Gateway&) = default;
+};
+
+// Read the gateway from the kernel, and pass it to PortMapper::on_gateway() at once.
+struct FindGateway {
+    friend bool operator==(const FindGateway&, const FindGateway&) = default;
+};
+// Send the datagram to the gateway, UDP port wire::kRouterPort.
+struct AskRouter {
+    base::Bytes datagram;
+    friend bool operator==(const AskRouter&, const AskRouter&) = default;
+};
+// Send the text to 239.255.255.250, UDP port 1900, from Gateway::self.
+struct SearchRouter {
+    std::string text;
+    friend bool operator==(const SearchRouter&, const SearchRouter&) = default;
+};
+// An HTTP request to the gateway. Exactly one PortMapper::on_reply() follows, within kCallTimeout.
+struct CallRouter {
+    std::uint16_t port = 0;
+    std::string path;
+    std::string action;  // The header SOAPAction of a POST; empty: a GET.
+    std::string body;
+    friend bool operator==(const CallRouter&, const CallRouter&) = default;
+};
+// PortMapper::mapping() is another one, or none.
+struct MappingChanged {
+    friend bool operator==(const MappingChanged&, const MappingChanged&) = default;
+};
+using PortMapperEffect = std::variant<FindGateway, AskRouter, SearchRouter, CallRouter, MappingChanged>;
+using PortMapperEffects = std::vector<PortMapperEffect>;
+
+inline constexpr base::Duration kCallTimeout = std::chrono::seconds(3);
+
+struct RouterReply {
+    unsigned status = 0;  // Of HTTP; 0: there was no answer.
+    std::string body;
+};
+
+// False for what cannot be reached from the internet: RFC 1918, 6598 (shared by carriers), 3927, 1122 and multicast.
+// The networks for documentation count as public, since they stand for public ones in tests.
+bool is_public(const wire::Ipv4& address);
+
+// "10.0.0.1"
+std::string text(const wire::Ipv4& address);
+
+// Why peers should not be told of such an external address; nothing if it will do. A router that lies can name the
+// address of somebody else, whom peers would then try to reach. It gets no port of a well-known service for that.
+std::optional<std::string> fault_of_external(const wire::Ipv4& address, std::uint16_t port, std::uint16_t local_port);
+
+// Notices that a router has lost its mappings: then its epoch does not go on as time does.
+class RouterEpoch {
+public:
+    // Records the epoch of an answer. False: the router has started anew since the last one (RFC 6886, section 3.6, and
+    // RFC 6887, section 8.5).
+    bool goes_on(wire::MappingProtocol protocol, std::uint32_t epoch, base::TimePoint now);
+    void forget() { last_.reset(); }
+
+private:
+    struct Seen {
+        std::int64_t epoch = 0;
+        base::TimePoint at;
+    };
+    std::optional<Seen> last_;
+};
+
+}  // namespace grapevine::paths

@@ -1,0 +1,48 @@
+// How a connection with isolated streams outlives an outage of its network.
+//
+// QUIC would end it after its idle timeout. A longer timeout alone would not do: the wait between two retransmissions
+// doubles, so it would stay silent for as long again as the outage had lasted, and the first acknowledgement would tell
+// of a round trip of a minute.
+//
+// So a connection whose peer does not answer is *suspended*: ngtcp2's clock stands still, and nothing is sent but one
+// echo (echoes.hpp) a second. An answer or a packet resumes it, and to ngtcp2 the outage has lasted kDeafAfter.
+
+#include "net/quic/connection.hpp"
+
+namespace grapevine::quic {
+namespace {
+
+constexpr base::Duration kOutageProbeEvery = std::chrono::seconds(1);
+
+}  // namespace
+
+Armed Connection::suspension_due() const {
+    if (!has_isolated_streams() || !waiting_since_ || last_received_ > *waiting_since_) return std::nullopt;
+    return *waiting_since_ + std::max(kDeafAfter, kStalledAfter * probe_timeout());
+}
+
+bool Connection::waits_out_outage(base::TimePoint now) {
+    if (const Armed due = suspension_due(); !suspended_until_ && (!due || now < *due)) return false;
+    if (!outage_ends_) outage_ends_ = now + shared_.config.outage_max;
+    if (now >= *outage_ends_) {
+        close(CloseCause::idle_timeout, 0, "the outage lasted too long", now);
+        return true;
+    }
+    suspended_until_ = now + std::max(kOutageProbeEvery, probe_timeout());
+    echo_wanted_ = echoes() != nullptr;
+    shared_.events.push(PeerQuiet{ref_, true});
+    return true;
+}
+
+void Connection::resume(base::TimePoint now) {
+    if (!suspended_until_) return;
+    stamp(now);
+    suspended_until_.reset();
+    stuck_since_.reset();
+    unacknowledged_since_.reset();
+    waiting_since_ = acknowledged_at_ = now;
+    is_resumed_ = true;
+    stir();
+}
+
+}  // namespace grapevine::quic

@@ -1,0 +1,325 @@
+// What a connection sends: packets within congestion control and pacing, and when it wants to be called again.
+//
+// Deadlines: ngtcp2's own, with two corrections. Its pacing deadline is left out when there is nothing more to send, or
+// every single packet would cost a wake-up. And a deadline that is not after now, although everything due has been
+// done, is moved a little into the future, so that no caller can spin.
+
+#include <algorithm>
+
+#include "net/quic/connection.hpp"
+
+namespace grapevine::quic {
+namespace {
+
+// The first byte of a version 1 packet (RFC 9000 section 17.2): header form and type of an Initial.
+constexpr std::uint8_t kTypeMask = 0xb0;
+constexpr std::uint8_t kInitialType = 0x80;
+constexpr int kBurstsPerWrite = 16;  // Then other connections have their turn.
+constexpr base::Duration kSpinGuard = base::Duration(std::chrono::milliseconds(1));
+constexpr base::Duration kPacingGuard = base::Duration(std::chrono::microseconds(10));
+constexpr int kTimersMax = 4;  // Of ngtcp2 that may be due before its probe: an acknowledgement, pacing, a key update.
+// Above most waits for a probe, and so little that the idle timeout does not matter.
+constexpr base::Duration kJumpMax = base::Duration(std::chrono::seconds(5));
+constexpr base::Duration kSilenceMax =
+    base::Duration(std::chrono::seconds(5));  // A path taken later is for a better one.
+
+}  // namespace
+
+void Connection::fill_destination(Destination& out, const ngtcp2_path& path, std::uint8_t ecn) const {
+    out.count = 0;
+    out.local = {};
+    out.ecn = static_cast<Ecn>(ecn & NGTCP2_ECN_MASK);
+    if (steering_) {
+        out.local = steering_->local;
+        out.add(steering_->remote);
+    } else if (origin_ == Origin::incoming && !established_) {
+        out.local = local_;
+        out.add(remote_);
+    } else if (origin_ == Origin::incoming) {
+        out.local = from_native(path.local);
+        out.add(from_native(path.remote));
+    } else if (winner_known_ || !dialing_) {
+        out.local.family = remote_.family;
+        out.add(remote_);
+    } else {
+        for (const base::SocketAddr& candidate : dialing_->candidates.left())
+            out.add(candidate);
+    }
+}
+
+// ngtcp2 counts what a client sent from any address, and knows nothing of a dial's candidates.
+void Connection::limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now) {
+    const std::size_t wanted = to.count;
+    if (may_send_) {
+        if (bytes > *may_send_) to.count = 0;
+        *may_send_ -= bytes * to.count;
+    } else if (dialing_ && !winner_known_ && purpose_ == Purpose::peer && shared_.config.trust_in) {
+        std::vector<DialBudget::Target> targets;
+        for (const base::SocketAddr& address : to.all()) {
+            const Trust trust = shared_.config.trust_in(peer_, address);
+            const bool sent_retry = bytes_received_ > 0 && address == remote_;
+            targets.push_back({address, sent_retry ? std::min(trust, Trust::claimed) : trust});
+        }
+        to.count = 0;
+        for (const base::SocketAddr& address : shared_.dial_budget.choose(targets, dialing_->unverified_sent, now))
+            to.add(address);
+    }
+    shared_.counters.dropped_amplification += wanted - to.count;
+}
+
+void Connection::write(PacketBatch& batch, base::TimePoint now) {
+    if (ending_) return;
+    write_echoes(batch, now);
+    if (suspended_until_ || !std::exchange(is_stirred_, false)) return;
+    ack_due_.reset();
+    ack_bytes_ = 0;
+    bool ping = std::exchange(ping_wanted_, false) && established_;
+    if (std::exchange(is_resumed_, false) || is_found_again(now)) {
+        ping = true;
+        if (bytes_in_flight() > 0) jump_to_probe(batch, now);
+        if (ending_) return;
+    }
+    ngtcp2_tstamp ts = stamp(now);
+    if (ping) {
+        // A keep-alive that is due at once is ngtcp2's only way to be asked for a PING.
+        ngtcp2_conn_set_keep_alive_timeout(conn_, 1);
+        ts = ++last_stamp_;
+    }
+    bool tries_also = ping && !also_.empty();
+    if (tries_also) knock_at_relays(batch, ts);
+    if (established_) traverse(batch, ts, now);
+    if (address_due_) tell_address(batch, ts, now);
+    if (ending_) return;
+    bool more = true;
+    for (int burst = 0; more && burst < kBurstsPerWrite; ++burst) {
+        more = write_burst(batch, ts, now, tries_also);
+        if (ending_) return;
+        expiry_ = ngtcp2_conn_get_expiry(conn_);
+        ngtcp2_conn_update_pkt_tx_time(conn_, ts);
+        if (more && ngtcp2_conn_get_expiry(conn_) > ts) break;
+    }
+    if (ping) set_keep_alive();
+    pacing_ = more;
+    if (more || ping) expiry_ = ngtcp2_conn_get_expiry(conn_);
+    end_if_stuck(now);
+    if (!established_ || ending_) return;
+    note_in_flight(now);
+    note_stall(now);
+}
+
+// ngtcp2's count may include lost probes for ever (end_if_stuck).
+bool Connection::is_flight_full(base::TimePoint now) {
+    const std::uint64_t in_flight = bytes_in_flight();
+    flight_limit_.on_sending(in_flight, now);
+    const std::uint64_t limit = flight_limit_.bytes();
+    if (!established_ || in_flight < limit || data_in_flight_ < limit) return false;
+    flight_limit_.on_reached();
+    if (flight_limit_.tells_slow()) shared_.events.push(PeerQuiet{ref_});  // Another path may be faster.
+    return true;
+}
+
+// Black hole detection (RFC 8899 section 4.3), which ngtcp2 lacks. Whoever steers measures the path anew on PeerQuiet.
+void Connection::note_stall(base::TimePoint now) {
+    const bool has_progressed = std::exchange(has_progressed_, false);
+    if (has_progressed) stalls_ = 0;
+    if (bytes_in_flight() == 0 || data_in_flight_ == 0) return unacknowledged_since_.reset();
+    if (has_progressed || !unacknowledged_since_) unacknowledged_since_ = now;
+    const bool is_heard = last_received_ > *unacknowledged_since_;
+    if (!is_heard || now - *unacknowledged_since_ < kStalledAfter * probe_timeout()) return;
+    unacknowledged_since_ = now;
+    is_narrow_ = is_narrow_ || ++stalls_ > 1;
+    shared_.events.push(PeerQuiet{ref_});
+}
+
+std::uint64_t Connection::bytes_in_flight() const {
+    ngtcp2_conn_info info{};
+    ngtcp2_conn_get_conn_info(conn_, &info);
+    return info.bytes_in_flight;
+}
+
+// The peer was silent and is heard again, but on another path or without an acknowledgement: once after each silence.
+// Before it is heard, it may still acknowledge by the old path, since each side finds the new one by itself.
+bool Connection::is_found_again(base::TimePoint now) {
+    if (quiet_at_ && now - *quiet_at_ > kSilenceMax) quiet_at_.reset();
+    if (!quiet_at_ || last_received_ <= *quiet_at_) return false;
+    if (!is_elsewhere_ && acknowledged_at_ > *quiet_at_) return false;
+    quiet_at_.reset();
+    is_elsewhere_ = false;
+    return established_;
+}
+
+// If lost packets fill a window, ngtcp2 finds that out only by its probe (RFC 9002 section 6.2.4), and waits for that
+// twice as long each time that one is lost. A PING is no substitute: it is left out beside an acknowledgement. Once the
+// peer is heard, the wait makes no sense, but nothing shortens it. So the clock of this connection jumps to its end,
+// and is ahead from then on.
+void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
+    const std::uint64_t before = bytes_in_flight();
+    for (int timer = 0; timer < kTimersMax && bytes_in_flight() == before; ++timer) {
+        const ngtcp2_tstamp due = std::max(ngtcp2_conn_get_expiry(conn_), last_stamp_);
+        if (due - last_stamp_ > to_native(kJumpMax)) return;
+        ahead_ += to_time(due) - to_time(last_stamp_);
+        last_stamp_ = due;
+        if (const int rv = ngtcp2_conn_handle_expiry(conn_, due); rv != 0) return fail(rv, now);
+        bool tries_also = false;
+        write_burst(batch, due, now, tries_also);
+        if (ending_) return;
+    }
+}
+
+void Connection::note_in_flight(base::TimePoint now) {
+    if (!waiting_since_) acknowledged_at_ = now;  // Until now, there was nothing to acknowledge.
+    if (bytes_in_flight() == 0)
+        waiting_since_.reset();
+    else if (!waiting_since_ || last_received_ > *waiting_since_)
+        waiting_since_ = now;
+}
+
+void Connection::end_if_stuck(base::TimePoint now) {
+    const bool waits = established_ && streams_.next_ready() != nullptr && ngtcp2_conn_get_cwnd_left(conn_) == 0;
+    // It may only wait for a retransmission, after several short outages.
+    const base::Duration limit = has_isolated_streams() ? std::max(kStuckMax, shared_.config.outage_max) : kStuckMax;
+    if (!waits)
+        stuck_since_.reset();
+    else if (!stuck_since_)
+        stuck_since_ = now;
+    else if (now - *stuck_since_ >= limit && last_received_ > *stuck_since_)
+        close(CloseCause::transport_local, 0, "nothing could be sent", now);
+}
+
+// One send quantum. True if there may be more to send now. `tries_also`: the next packet goes to also_ as well, and no
+// other does, since these addresses are unverified.
+bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also) {
+    const std::size_t quantum = ngtcp2_conn_get_send_quantum(conn_);
+    std::size_t written = 0;
+    Destination to;
+    while (written < quantum) {
+        std::span<std::uint8_t> room = batch.room();
+        if (steering_ || is_narrow_)
+            room = room.first(std::min(room.size(), steering_ ? steering_->packet_max : kInitialBytesMin));
+        const ngtcp2_ssize bytes = write_packet(room, ts, now, to);
+        if (bytes < 0) {
+            fail(static_cast<int>(bytes), now);
+            return false;
+        }
+        if (bytes == 0) return false;
+        if (std::exchange(tries_also, false))
+            for (const base::SocketAddr& address : also_)
+                to.add(address);
+        if (!established_) limit_amplification(to, static_cast<std::size_t>(bytes), now);
+        written += static_cast<std::size_t>(bytes);
+        bytes_sent_ += static_cast<std::size_t>(bytes) * to.count;
+        batch.commit(static_cast<std::size_t>(bytes), to);
+    }
+    return true;
+}
+
+// One packet, filled from datagrams first, then from the streams in turn. 0: nothing to send or not allowed now.
+ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
+                                      Destination& to) {
+    ngtcp2_path_storage path;
+    ngtcp2_path_storage_zero(&path);
+    ngtcp2_pkt_info info{};
+    const bool must_wait = early_data_must_wait() || (streams_.any_ready() && is_flight_full(now));
+    for (;;) {
+        ngtcp2_ssize rv = 0;
+        Stream* stream = nullptr;
+        if (!datagrams_.empty()) {
+            rv = write_datagram(room, ts, &path.path, &info);
+        } else {
+            stream = must_wait ? nullptr : streams_.next_ready();
+            rv = write_stream_frame(stream, room, ts, &path.path, &info);
+        }
+        if (rv == NGTCP2_ERR_WRITE_MORE || (stream != nullptr && skip_stream(*stream, rv))) continue;
+        if (rv > 0) {
+            fill_destination(to, path.path, info.ecn);
+            rv = fill_up_initial(room, static_cast<std::size_t>(rv));
+        }
+        return rv;
+    }
+}
+
+// ngtcp2 pads an Initial in the 0-RTT packet that is to follow it, and sends a short datagram (which a server must
+// drop, RFC 9000 section 14.1) if the congestion window then has no room for that one. So early data waits when less is
+// left than both need.
+bool Connection::early_data_must_wait() const {
+    return early_offered_ && ngtcp2_conn_get_cwnd_left(conn_) < kPacketBytesMax;
+}
+
+// For what early_data_must_wait() does not foresee: receivers skip what follows the last packet (section 12.2).
+ngtcp2_ssize Connection::fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const {
+    const bool initial = origin_ == Origin::outgoing && (room[0] & kTypeMask) == kInitialType;
+    if (initial && bytes < kInitialBytesMin) {
+        std::fill(room.begin() + static_cast<std::ptrdiff_t>(bytes), room.begin() + kInitialBytesMin, std::uint8_t{0});
+        bytes = kInitialBytesMin;
+    }
+    return static_cast<ngtcp2_ssize>(bytes);
+}
+
+ngtcp2_ssize Connection::write_datagram(std::span<std::uint8_t> room, ngtcp2_tstamp ts, ngtcp2_path* path,
+                                        ngtcp2_pkt_info* info) {
+    base::Bytes& data = datagrams_.front();
+    if (data.size() + kDatagramOverhead > std::min(ngtcp2_conn_get_path_max_tx_udp_payload_size(conn_), room.size())) {
+        // The path became narrower since the datagram was taken.
+        ++shared_.counters.dropped_datagram_queue;
+        static_cast<void>(datagrams_.pop());
+        return NGTCP2_ERR_WRITE_MORE;
+    }
+    int accepted = 0;
+    const ngtcp2_vec vector{data.data(), data.size()};  // ngtcp2 takes none that is empty.
+    const ngtcp2_ssize rv =
+        ngtcp2_conn_writev_datagram(conn_, path, info, room.data(), room.size(), &accepted,
+                                    NGTCP2_WRITE_DATAGRAM_FLAG_MORE, 0, &vector, data.empty() ? 0 : 1, ts);
+    if (accepted != 0) static_cast<void>(datagrams_.pop());
+    return rv;
+}
+
+// `stream` null: what ngtcp2 itself has to send, and the end of a packet that is being filled.
+ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8_t> room, ngtcp2_tstamp ts,
+                                            ngtcp2_path* path, ngtcp2_pkt_info* info) {
+    if (stream == nullptr) {
+        return ngtcp2_conn_writev_stream(conn_, path, info, room.data(), room.size(), nullptr,
+                                         NGTCP2_WRITE_STREAM_FLAG_NONE, -1, nullptr, 0, ts);
+    }
+    std::array<ngtcp2_vec, kVectorsPerWrite> vectors;
+    const std::size_t count = stream->out.unsent(vectors, room.size());
+    std::size_t offered = 0;
+    for (std::size_t i = 0; i < count; ++i)
+        offered += vectors[i].len;
+    const bool fin = stream->fin_wanted && offered == stream->out.unsent_bytes();
+    const std::uint32_t flags =
+        NGTCP2_WRITE_STREAM_FLAG_MORE | (fin ? NGTCP2_WRITE_STREAM_FLAG_FIN : NGTCP2_WRITE_STREAM_FLAG_NONE);
+    ngtcp2_ssize taken = -1;
+    const ngtcp2_ssize rv = ngtcp2_conn_writev_stream(conn_, path, info, room.data(), room.size(), &taken, flags,
+                                                      stream->ref.value, vectors.data(), count, ts);
+    if (taken >= 0 && (rv > 0 || rv == NGTCP2_ERR_WRITE_MORE)) {
+        stream->out.sent(static_cast<std::size_t>(taken));
+        data_in_flight_ += static_cast<std::uint64_t>(taken);
+        if (taken > 0) stuck_since_.reset();
+        stream->fin_sent = stream->fin_sent || (fin && static_cast<std::size_t>(taken) == offered);
+        streams_.end_turn(*stream);
+    }
+    return rv;
+}
+
+// True if `rv` concerns this stream alone, which then leaves the turn.
+bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
+    switch (rv) {
+        case NGTCP2_ERR_STREAM_DATA_BLOCKED: streams_.leave(stream); return true;
+        case NGTCP2_ERR_STREAM_SHUT_WR: on_stream_stopped(stream, 0); [[fallthrough]];
+        case NGTCP2_ERR_STREAM_NOT_FOUND: streams_.retire(stream); return true;
+        default: return false;
+    }
+}
+
+Armed Connection::deadline(base::TimePoint now) const {
+    if (ending_) return std::nullopt;
+    if (suspended_until_) return std::max(*suspended_until_, now + kSpinGuard);
+    Armed due = traversal_ ? traversal_->next_deadline() : telling_deadline();
+    due = base::earliest(due, base::earliest(ack_due_, echo_due_));
+    due = base::earliest(due, suspension_due());
+    if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_) - ahead_));
+    if (!due || *due > now) return due;
+    return now + (pacing_ ? kPacingGuard : kSpinGuard);
+}
+
+}  // namespace grapevine::quic

@@ -1,0 +1,69 @@
+#pragma once
+
+// Cheap liveness probes for an idle connection between two grapevine endpoints, outside of QUIC.
+//
+// A QUIC PING costs 2.7 packets, because ngtcp2 adds its own PING to every other acknowledgement. An *echo* is a
+// challenge and an answer of 29 bytes each:
+//
+//   0x32 (challenge) or 0x33 (answer) · receiver's connection id (8 bytes) · number (4, big-endian) · MAC (16)
+//
+// QUIC's fixed bit is 0, so other endpoints drop them. The MAC is the keyed BLAKE3 hash of the preceding bytes and one
+// more, which is 1 if the sender dialled and otherwise 0. The key comes from the connection's exported secret.
+//
+// Rules
+// - A challenge needs a higher number than all before, and an answer the number of the pending challenge. So replayed
+//   packets cannot keep a dead peer alive.
+// - A peer that has never sent an echo gets only kEchoesInVainMax challenges. It is probably another implementation.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+
+#include "base/blake3.hpp"
+#include "base/bytes.hpp"
+#include "net/quic/quic_types.hpp"
+#include "net/quic/secrets.hpp"
+
+namespace grapevine::quic {
+
+inline constexpr std::size_t kEchoBytes = 1 + kCidBytes + 4 + 16;
+inline constexpr std::uint32_t kEchoesInVainMax = 3;
+
+[[nodiscard]] inline bool is_echo(base::ByteView datagram) {
+    return datagram.size() == kEchoBytes && (datagram[0] & 0xfeU) == 0x32U;
+}
+
+class Echoes {
+public:
+    using Packet = std::array<std::uint8_t, kEchoBytes>;
+    using PeerCid = std::span<const std::uint8_t, kCidBytes>;
+    enum class Heard : std::uint8_t { nothing, challenge, answer };
+
+    Echoes(const ExportedSecret& secret, Origin origin);
+
+    // The peer has sent an echo.
+    [[nodiscard]] bool are_known() const { return are_known_; }
+    [[nodiscard]] bool may_ask() const { return asked_ < (are_known_ ? UINT32_MAX : kEchoesInVainMax); }
+    // Takes the place of the open challenge.
+    [[nodiscard]] Packet ask(PeerCid to);
+    [[nodiscard]] bool owes_answer() const { return owes_answer_; }
+    // To the last challenge.
+    [[nodiscard]] Packet answer(PeerCid to);
+    // `nothing`: it is no echo of the peer, or an old one.
+    Heard take(base::ByteView datagram);
+
+private:
+    [[nodiscard]] Packet seal(std::uint8_t kind, PeerCid to, std::uint32_t number) const;
+    [[nodiscard]] base::Blake3Hash mac_of(base::ByteView packet, bool by_dialler) const;
+
+    base::Blake3Hash key_;
+    std::uint32_t asked_ = 0;  // The number of our last challenge.
+    std::uint32_t heard_ = 0;  // Of the peer's.
+    bool dialled_;
+    bool is_open_ = false;
+    bool owes_answer_ = false;
+    bool are_known_ = false;
+};
+
+}  // namespace grapevine::quic

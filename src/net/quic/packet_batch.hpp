@@ -1,0 +1,66 @@
+#pragma once
+
+// Collects packets for one destination into a batch for UDP GSO.
+//
+// A batch has up to 64 packets and 65,507 bytes, which are Linux's limits. All packets have the same size, except that
+// the last may be shorter. A packet that does not fit starts the next batch.
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <functional>
+#include <span>
+
+#include "base/socket_addr.hpp"
+#include "net/quic/dial.hpp"
+#include "net/quic/quic_types.hpp"
+
+namespace grapevine::quic {
+
+inline constexpr std::size_t kBatchPacketsMax = 64;
+inline constexpr std::size_t kBatchBytesMax = 65507;
+// The largest packet that we write: IPv6's 1500 less headers, as iroh's upper bound of path MTU discovery.
+inline constexpr std::size_t kPacketBytesMax = 1452;
+
+// Where a packet goes. Several remotes: the same packet to each, while a dial does not yet know which one answers.
+struct Destination {
+    base::SocketAddr local;
+    std::array<base::SocketAddr, kCandidatesMax> remotes;
+    std::size_t count = 0;
+    Ecn ecn = Ecn::not_ect;
+
+    void add(const base::SocketAddr& remote);  // At most kCandidatesMax; more are ignored.
+    [[nodiscard]] std::span<const base::SocketAddr> all() const { return {remotes.data(), count}; }
+    friend bool operator==(const Destination& a, const Destination& b) {
+        const auto x = a.all(), y = b.all();
+        return a.local == b.local && a.ecn == b.ecn && std::equal(x.begin(), x.end(), y.begin(), y.end());
+    }
+};
+
+// Has 66 KiB, and belongs on the stack: there all endpoints of a thread use the same memory, which stays in the cache.
+class PacketBatch {
+public:
+    PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters)
+        : sink_(sink), counters_(counters) {}
+
+    // Room for one packet, valid until the next call.
+    [[nodiscard]] std::span<std::uint8_t> room();
+    // The first `bytes` of room() are a packet for `destination`.
+    void commit(std::size_t bytes, const Destination& destination);
+    // A packet that was made elsewhere.
+    void add(base::ByteView packet, const Destination& destination);
+    // Sends what is collected.
+    void send();
+
+private:
+    const std::function<void(const Transmit&)>& sink_;
+    Counters& counters_;
+    std::size_t used_ = 0;
+    std::size_t segment_ = 0;
+    std::size_t packets_ = 0;
+    Destination destination_;
+    // Not initialized. The packet under construction may lie behind a full batch.
+    std::array<std::uint8_t, kBatchBytesMax + kPacketBytesMax> buffer_;
+};
+
+}  // namespace grapevine::quic

@@ -1,0 +1,305 @@
+#pragma once
+
+// The vocabulary of the QUIC endpoint: ids, datagrams in and out, events, limits.
+
+#include <array>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "net/quic/traffic.hpp"
+
+struct gnutls_certificate_credentials_st;
+
+namespace grapevine::quic {
+
+// Of relays that tell at which address they see a client (QUIC address discovery), by iroh's name for it.
+// An endpoint with this among Config::alpns answers by itself, to anybody (connection_discovery.cpp).
+inline constexpr std::string_view kAddressDiscoveryAlpn = "/iroh-qad/0";
+inline constexpr std::uint16_t kAddressDiscoveryPort = 7842;  // iroh's default.
+
+// A connection of this endpoint. Never reused, so a late holder finds nothing instead of somebody else's connection.
+struct ConnectionRef {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const ConnectionRef&, const ConnectionRef&) = default;
+};
+
+// A stream of one connection: the QUIC stream id (RFC 9000 section 2.1).
+struct StreamRef {
+    std::int64_t value = -1;
+    [[nodiscard]] bool is_bidirectional() const { return (value & 2) == 0; }
+    friend auto operator<=>(const StreamRef&, const StreamRef&) = default;
+};
+
+enum class Ecn : std::uint8_t { not_ect = 0, ect1 = 1, ect0 = 2, ce = 3 };
+
+// What an ICMP error says: the host runs and nobody listens at the port, or no route leads to the host.
+enum class Unreachable : std::uint8_t { port, host };
+
+// One received UDP payload, or a GRO batch of several: pieces of `segment_bytes`, the last may be shorter.
+// segment_bytes 0 means a single datagram.
+struct ReceivedDatagram {
+    base::SocketAddr local;
+    base::SocketAddr remote;
+    Ecn ecn = Ecn::not_ect;
+    base::ByteView payload;
+    std::size_t segment_bytes = 0;
+};
+
+// One batch to send: pieces of `segment_bytes`, the last may be shorter; valid only during the call that hands it out.
+struct Transmit {
+    base::SocketAddr local;  // Unspecified: let the kernel choose.
+    base::SocketAddr remote;
+    Ecn ecn = Ecn::not_ect;
+    base::ByteView payload;
+    std::size_t segment_bytes = 0;
+    std::uint8_t hop_limit = 0;  // The time to live of IPv4; 0: the kernel's.
+};
+
+enum class Origin : std::uint8_t { outgoing, incoming };
+enum class Direction : std::uint8_t { bidirectional, unidirectional };
+
+enum class CloseCause : std::uint8_t {
+    application_local,   // close() here.
+    application_remote,  // CONNECTION_CLOSE of the application from the peer, with its code and reason.
+    transport_local,     // We found a protocol violation.
+    transport_remote,    // The peer reported a transport error; code is the QUIC error.
+    tls,                 // The handshake failed: alert, wrong key, no common ALPN.
+    wrong_peer,          // The key that answered is not the id that was dialled.
+    idle_timeout,
+    handshake_timeout,
+    stateless_reset,
+    unreachable,  // No candidate address answered.
+    version,      // No common QUIC version.
+    endpoint_shutdown,
+};
+
+std::string_view name(CloseCause cause);
+
+struct CloseReason {
+    CloseCause cause = CloseCause::application_local;
+    std::uint64_t code = 0;
+    std::string text;       // The peer's text: untrusted, at most 256 bytes are kept.
+    bool was_deaf = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
+};
+
+// What became of early data (0-RTT) on a connection.
+enum class EarlyData : std::uint8_t {
+    none,      // Not offered, or not used.
+    accepted,  // Incoming: the connection was announced for it, see Connected.
+    rejected,  // Outgoing: the server did not take it; what had been written was sent again, in order, after all.
+};
+
+// Events, in the order in which they happened on a connection. Connected is the first for a connection that reached
+// the end of its handshake; Closed is the last for each connection, and comes exactly once, connected or not.
+//
+// An incoming connection whose early data is accepted is Connected with the first of that data, before the end of its
+// handshake. The peer's key is proven by the session that is resumed, but what comes until ConnectionStats says
+// handshake_complete may be a recording that somebody else plays: do nothing for it that must not be done twice.
+struct Connected {
+    ConnectionRef connection;
+    base::EndpointId peer;
+    std::string alpn;
+    Origin origin = Origin::outgoing;
+    base::SocketAddr remote;
+    EarlyData early_data = EarlyData::none;
+    // Whose budgets the peer uses (Config::source_of). Unspecified: it is not known to receive at `remote`.
+    base::SocketAddr source{};
+};
+struct StreamOpened {  // By the peer.
+    ConnectionRef connection;
+    StreamRef stream;
+};
+struct StreamData {
+    ConnectionRef connection;
+    StreamRef stream;
+    base::Bytes data;
+    bool fin = false;  // The last data of this stream; data may be empty.
+};
+struct StreamWritable {  // After write() took less than it was given.
+    ConnectionRef connection;
+    StreamRef stream;
+};
+struct StreamReset {  // The peer gave up sending (RESET_STREAM).
+    ConnectionRef connection;
+    StreamRef stream;
+    std::uint64_t code = 0;
+};
+// The peer does not want more (STOP_SENDING). ngtcp2 tells of it late: with code 0 when more is written, else with the
+// peer's code just before StreamClosed.
+struct StreamStopped {
+    ConnectionRef connection;
+    StreamRef stream;
+    std::uint64_t code = 0;
+};
+// Both directions are over and acknowledged; nothing more comes of this stream. Data of it that was not consumed still
+// counts against the connection's window and the peer's number of streams until consume().
+struct StreamClosed {
+    ConnectionRef connection;
+    StreamRef stream;
+};
+struct StreamsAvailable {  // The peer raised its stream limit after open_stream() failed for want of credit.
+    ConnectionRef connection;
+    Direction direction = Direction::bidirectional;
+};
+struct DatagramReceived {  // RFC 9221.
+    ConnectionRef connection;
+    base::Bytes data;
+};
+struct PathChanged {  // The peer's address moved and was validated.
+    ConnectionRef connection;
+    base::SocketAddr remote;
+};
+// An acknowledgement is overdue by a probe timeout (RFC 9002 section 6.2): a packet was lost, or the path is dead. Said
+// at each timeout until the peer is heard. Also if the peer is heard, but acknowledges no data: the path may drop
+// large packets only. And now and then on a path that is slow (flight_limit.hpp).
+struct PeerQuiet {
+    ConnectionRef connection;
+    bool is_outage = false;  // The connection is suspended (connection_outage.cpp). Said once a second.
+};
+// A handshake that somebody else began and that came to nothing. Until it is over nobody has proven who they are, and
+// often not even that `remote` is theirs.
+struct FailedHandshake {
+    base::SocketAddr remote;
+    base::TimePoint began;
+};
+struct Closed {
+    ConnectionRef connection;
+    CloseReason reason;
+    std::optional<FailedHandshake> failed_handshake = std::nullopt;  // Incoming, and never Connected.
+};
+
+using Event = std::variant<Connected, StreamOpened, StreamData, StreamWritable, StreamReset, StreamStopped,
+                           StreamClosed, StreamsAvailable, DatagramReceived, PathChanged, PeerQuiet, Closed>;
+
+// What shows that an incoming connection is worth its place.
+enum class Proof : std::uint8_t {
+    protocol,     // The peer takes part in a protocol of the node. Any stranger may be able to do that.
+    application,  // The application answers for it from now on.
+};
+
+// Every limit of the endpoint, with its default and reason.
+struct Limits {
+    std::size_t connections_max = 4096;
+    std::size_t connections_per_peer_max = 16;
+    std::size_t handshakes_max = 256;         // Incoming, not yet finished. Beyond it one makes room (unproven.hpp).
+    std::size_t retry_above_handshakes = 64;  // From here on every new Initial must first prove its address (Retry).
+    std::uint64_t streams_bidi_max = 100;     // As iroh grants.
+    std::uint64_t streams_uni_max = 100;
+    std::uint64_t stream_window_bytes = 1'250'000;  // As iroh. A bidirectional stream begins with less.
+    std::uint64_t connection_window_bytes = 16U << 20U;
+    std::size_t send_buffer_bytes = 1U << 20U;  // Per stream: unacknowledged and unsent bytes that write() accepts.
+    // For all isolated streams: room for 8,192 that nobody reads, or for some tens at 1 Gbit/s and 100 ms.
+    std::uint64_t stream_memory_bytes = 512U << 20U;
+    std::size_t datagram_queue_max = 64;  // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
+    std::size_t events_max = 65536;       // Undelivered events; beyond it reading stops (flow control).
+};
+
+// Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
+enum class Trust : std::uint8_t {
+    given,       // The user, or it has worked before.
+    claimed,     // The peer itself, or a way of finding peers.
+    unverified,  // Another peer.
+};
+
+struct Config {
+    std::vector<std::string> alpns;  // Served, in order of preference. None: no connection is accepted. See check().
+    base::Duration idle_timeout = base::Duration(std::chrono::seconds(30));  // As iroh.
+    base::Duration keep_alive = base::Duration(std::chrono::seconds(5));     // As iroh; zero switches it off.
+    // For so long, a connection with an isolated stream waits for a silent peer (connection_outage.cpp).
+    base::Duration outage_max = base::Duration(std::chrono::seconds(60));
+    base::Duration handshake_timeout = base::Duration(std::chrono::seconds(10));
+    // Gives out and keeps session tickets (session_tickets.hpp), accepts early data, and lets a dial with a ticket at
+    // hand carry some: open_stream() and write() then work at once after connect(). Early data lacks forward secrecy
+    // with respect to the ticket's key, and may be replayed: one process takes the same ticket once only, but a copy
+    // that overtakes the original is taken in its place, and the original's data then comes again after its handshake.
+    bool zero_rtt = false;
+    // Whether an address stands for a peer behind a relay: a connection that was dialled there looks for a direct path
+    // by itself, if the peer is an iroh endpoint (traversal.hpp). Null: none does.
+    bool (*is_relayed)(const base::SocketAddr& address) = nullptr;
+    // True: an incoming connection is unproven until the owner calls Endpoint::prove (unproven.hpp). False: its
+    // handshake is proof enough.
+    bool awaits_proof = false;
+    // Asked for each packet of a dial that nobody has answered. Empty: all addresses are given.
+    std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
+    // The host whose budgets a peer at this address uses (base/strangers.hpp). Empty: that of the address itself.
+    std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
+    // For an endpoint that serves address discovery alone: an X.509 chain and its key, which iroh wants to see there in
+    // place of a raw key. It outlives the endpoint.
+    gnutls_certificate_credentials_st* certificate = nullptr;
+    Limits limits;
+};
+
+// Error (invalid): an ALPN that GnuTLS cannot serve (not 1 to 31 bytes), or more than 8 of them.
+base::Status check(const Config& config);
+
+// 32 bytes that nobody but the two ends of a connection knows: of the TLS exporter (RFC 8446 section 7.5).
+using ExportedSecret = std::array<std::uint8_t, 32>;
+
+// Where the packets of a connection go, whatever QUIC thinks its path is.
+struct Steering {
+    base::SocketAddr local;  // Unspecified: the kernel chooses.
+    base::SocketAddr remote;
+    std::size_t packet_max = 0;  // Bytes; at least 1200.
+    friend bool operator==(const Steering&, const Steering&) = default;
+};
+
+// The sending side of a stream, in bytes.
+struct SendState {
+    std::size_t room = 0;            // That write() would take.
+    std::size_t unacknowledged = 0;  // Written, and not acknowledged by the peer.
+};
+
+// What the endpoint counted since it was made. Every drop has a cause.
+struct Counters {
+    std::uint64_t datagrams_received = 0, datagrams_sent = 0, bytes_received = 0, bytes_sent = 0;
+    std::uint64_t stream_bytes_written = 0;  // Taken by write().
+    std::uint64_t stream_memory_bytes = 0;   // That isolated streams hold now.
+    std::uint64_t handshakes_started = 0, handshakes_completed = 0, handshakes_failed = 0;
+    std::uint64_t retries_sent = 0, version_negotiations_sent = 0, stateless_resets_sent = 0, resets_received = 0;
+    std::uint64_t dropped_malformed = 0, dropped_unknown_connection = 0, dropped_bad_token = 0;
+    std::uint64_t dropped_connection_limit = 0, dropped_handshake_limit = 0, dropped_peer_limit = 0;
+    std::uint64_t dropped_datagram_queue = 0, wrong_peer = 0, path_changes = 0;
+    std::uint64_t dropped_event_queue = 0;     // Datagrams (UDP or RFC 9221) refused because events wait to be polled.
+    std::uint64_t dropped_wrong_path = 0;      // From an address that is not the one the dial settled on.
+    std::uint64_t dropped_rate_limit = 0;      // Answers (reset, version negotiation, Retry) not sent: too many.
+    std::uint64_t dropped_peer_addresses = 0;  // Told by an iroh endpoint beyond the 32 that are kept of one.
+    std::uint64_t dropped_shutdown = 0;        // New connections refused after shutdown().
+    std::uint64_t dropped_source_limit = 0;    // New connections of a host that has used up its budget.
+    std::uint64_t dropped_unproven = 0;        // Connections that made room, or proved nothing in time.
+    std::uint64_t dropped_amplification = 0;   // Packets not sent to an address that has not answered.
+    std::uint64_t dropped_gaps = 0;            // Connections whose peers left too many gaps in their streams.
+    std::uint64_t dials_retried = 0;           // Started again because a wrong candidate had answered.
+    std::uint64_t tickets_received = 0;        // Session tickets kept for the next dial.
+    std::uint64_t tickets_dropped = 0;         // Received or given out, and pushed out by newer ones; or too large.
+    std::uint64_t early_data_accepted = 0, early_data_rejected = 0;  // Connections, both origins.
+};
+
+// The state of a connection, for display and for the failure detector.
+struct ConnectionStats {
+    base::EndpointId peer;
+    std::string alpn;
+    Origin origin = Origin::outgoing;
+    base::SocketAddr remote;
+    base::SocketAddr local;  // Incoming: where the peer reaches us. Outgoing: unspecified, as the kernel chooses.
+    base::TimePoint created;
+    base::TimePoint last_received;  // Last packet that authenticated.
+    base::Duration smoothed_rtt{};
+    std::uint64_t bytes_sent = 0, bytes_received = 0, packets_lost = 0;
+    std::size_t streams_open = 0;
+    std::size_t streams_isolated = 0;  // Among these.
+    bool handshake_complete = false;   // The peer is here and now, and nothing is a replay.
+    EarlyData early_data = EarlyData::none;
+};
+
+}  // namespace grapevine::quic

@@ -1,0 +1,121 @@
+#pragma once
+
+// The sending side of streams: the buffers of unsent and unacknowledged bytes, and the scheduler.
+//
+// - ngtcp2 keeps pointers into the buffers until their bytes are acknowledged, so chunks never move or grow beyond
+//   their reserved size.
+// - Ready streams take turns, one packet each, in the order in which they became ready. Those that have less than a
+//   packet to send have a queue of their own, and the two queues alternate. So a small request waits for one packet of
+//   bulk data, not for one of each bulk stream (as sparse flows do in RFC 8290).
+// - A stream that flow control blocks is skipped until the peer gives credit.
+// - There can be thousands of isolated streams, so nothing walks through them.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include <ngtcp2/ngtcp2.h>
+
+#include "base/bytes.hpp"
+#include "net/quic/flow_control.hpp"
+#include "net/quic/quic_types.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::quic {
+
+inline constexpr std::size_t kChunkBytesMin = 512;
+inline constexpr std::size_t kChunkBytesMax = 65536;
+inline constexpr std::size_t kVectorsPerWrite = 8;
+inline constexpr std::size_t kSparseBytesMax = 1200;
+
+class SendBuffer {
+public:
+    void append(base::ByteView data);
+    // The unsent bytes, as far as kVectorsPerWrite pieces go, and until there are `enough`. Returns the number of
+    // pieces.
+    std::size_t unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out, std::size_t enough = SIZE_MAX) const;
+    void sent(std::size_t bytes);
+    void acknowledged(std::size_t bytes);
+    [[nodiscard]] std::size_t size() const { return size_; }
+    [[nodiscard]] std::size_t unsent_bytes() const { return unsent_; }
+    [[nodiscard]] std::size_t in_flight() const { return size_ - unsent_; }
+    // All of it is unsent again. Only while nothing was acknowledged or given up.
+    void rewind();
+    // Gives up what is unsent; nothing may be appended afterwards.
+    void discard_unsent();
+    void clear();
+
+private:
+    std::vector<base::Bytes> chunks_;  // Oldest first.
+    std::size_t acknowledged_ = 0;     // Of the first chunk.
+    std::size_t cursor_chunk_ = 0;     // The first unsent byte.
+    std::size_t cursor_offset_ = 0;
+    std::size_t size_ = 0;  // Not yet acknowledged.
+    std::size_t unsent_ = 0;
+};
+
+enum class StreamQueue : std::uint8_t { sparse, bulk };
+
+struct Stream {
+    Stream(StreamRef stream, telemetry::Ledger& ledger) : ref(stream), ledger_entry(ledger, telemetry::Kind::stream) {}
+    StreamRef ref;
+    telemetry::LedgerEntry ledger_entry;
+    SendBuffer out;
+    ReceiveWindow in;
+    std::uint64_t in_window = 0;  // Unconsumed bytes that count against the connection's window.
+    std::uint64_t in_budget = 0;  // Bytes that count against the endpoint's budget.
+    std::uint64_t losses = 0;     // Packets that are counted as lost already.
+    bool isolated = false;
+    bool writable = true;   // Our side: neither finished by write() nor reset.
+    bool given_up = false;  // Reset by us or stopped by the peer: what was not sent never will be.
+    bool fin_wanted = false;
+    bool fin_sent = false;
+    std::optional<StreamQueue> queue;
+    std::list<Stream*>::iterator place;  // In that queue.
+    bool want_writable = false;          // The application waits for StreamWritable.
+    bool closed = false;                 // Over on the wire; kept until everything is consumed.
+    std::optional<std::uint64_t>
+        reset_code;  // Of reset_stream() and stop_sending() before the handshake was over, to be
+    std::optional<std::uint64_t> stop_code;  // said again if early data is rejected.
+    [[nodiscard]] bool has_output() const { return out.unsent_bytes() > 0 || (fin_wanted && !fin_sent); }
+};
+
+class StreamTable {
+public:
+    Stream& add(StreamRef ref, telemetry::Ledger& ledger);
+    [[nodiscard]] Stream* find(StreamRef ref);
+    [[nodiscard]] const Stream* find(StreamRef ref) const { return const_cast<StreamTable*>(this)->find(ref); }
+    void erase(StreamRef ref);
+    void isolate(Stream& stream);
+    [[nodiscard]] std::size_t isolated() const { return isolated_.size(); }
+    // Those that are not isolated.
+    [[nodiscard]] const std::map<StreamRef, Stream>& ordinary() const { return streams_; }
+    [[nodiscard]] std::map<StreamRef, Stream>& ordinary() { return streams_; }
+
+    void make_ready(Stream& stream);
+    // The stream whose turn it is, or null.
+    [[nodiscard]] Stream* next_ready();
+    [[nodiscard]] bool any_ready() const { return !sparse_.empty() || !bulk_.empty(); }
+    // Ends the turn of `stream`, the one next_ready() gave: to the end of the queue if it has more, else out of it.
+    void end_turn(Stream& stream);
+    // Out of the queue; it will send nothing more.
+    void retire(Stream& stream);
+    // Out of the queue until make_ready().
+    void leave(Stream& stream);
+    // Nothing was sent and no stream has its turn: as before the first packet.
+    void park();
+
+private:
+    std::list<Stream*>& list_of(StreamQueue queue);
+    void move_to(StreamQueue queue, Stream& stream);
+
+    std::map<StreamRef, Stream> streams_, isolated_;
+    std::list<Stream*> sparse_, bulk_;
+    bool is_bulk_next_ = false;
+};
+
+}  // namespace grapevine::quic

@@ -1,0 +1,1 @@
+grapevine_layer(relay DEPENDS net_wire telemetry)

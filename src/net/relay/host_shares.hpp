@@ -1,0 +1,32 @@
+#pragma once
+
+// Counts a relay's connections per host, so that one host cannot take all slots. A host is an IPv4 address or an IPv6
+// /64.
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/socket_addr.hpp"
+#include "net/relay/client_ref.hpp"
+
+namespace grapevine::relay {
+
+class HostShares {
+public:
+    void add(const base::SocketAddr& from, RelayClientRef client);
+    void remove(const base::SocketAddr& from, RelayClientRef client);
+    // Who makes room for one more from there: the newest connection of the host with the most. Nothing if `from` would
+    // then have as many as that host.
+    [[nodiscard]] std::optional<RelayClientRef> newest_of_largest(const base::SocketAddr& from) const;
+
+private:
+    static base::SocketAddr host_of(base::SocketAddr addr);
+
+    std::map<base::SocketAddr, std::set<RelayClientRef>> clients_;
+    std::set<std::pair<std::size_t, base::SocketAddr>> sizes_;  // Of the sets in clients_.
+};
+
+}  // namespace grapevine::relay

@@ -1,0 +1,171 @@
+#pragma once
+
+// The sans-IO client of one connection to a relay, in versions 2 and 3 of iroh's relay protocol (docs/relay.md). It
+// sends the HTTP upgrade, proves its key, carries datagrams, and detects a dead relay.
+//
+// Rules (the times are iroh's)
+//  1. The relay has `handshake_timeout` to accept the client.
+//  2. A ping is sent at once, and then every `ping_interval`. The connection ends if the pong is missing and the relay
+//     was silent for `pong_timeout`, or when the next ping is due. On a slow uplink, pings wait behind data.
+//  3. check() pings at once, after a change of network. It waits three round trips, between 500 ms and `pong_timeout`.
+//  4. At most `outgoing_max` bytes wait for the socket. Further datagrams are dropped and counted, because QUIC
+//     retransmits, and late datagrams do harm.
+//  5. A protocol violation ends the connection with an error that names it.
+//  6. Each ping is accompanied by a datagram to ourselves. The connection ends if that comes back with another source,
+//     or if no datagram at all arrives before the pong is due. Such a relay answers but does not forward.
+//  7. A ping is also sent if kUnansweredSends datagrams were sent and the relay was silent for kUnansweredFor. So a
+//     failure is detected within seconds under load, at no cost when idle.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+
+#include "base/bytes.hpp"
+#include "base/ed25519.hpp"
+#include "base/rng.hpp"
+#include "base/time.hpp"
+#include "net/relay/upgrade.hpp"
+#include "net/relay/websocket.hpp"
+#include "net/wire/relay.hpp"
+
+namespace grapevine::relay {
+
+struct RelayClientConfig {
+    std::string token;  // For relays that want one. Visible ASCII.
+    base::Duration handshake_timeout = std::chrono::seconds(10);
+    base::Duration ping_interval = std::chrono::seconds(15);
+    base::Duration pong_timeout = std::chrono::seconds(5);
+    std::size_t outgoing_max = 512U * 1024U;
+    enum class Probe : std::uint8_t { answers, forwards };
+    Probe probe = Probe::forwards;                        // What a relay has to prove with each ping.
+    ClientVersions versions = ClientVersions::v3_and_v2;  // Only version 3 for relays that nobody trusts.
+};
+
+struct RelayAccepted {};  // Datagrams may be sent now.
+struct RelayAnswered {    // A ping, in every way that it has to.
+    base::Duration round_trip{};
+};
+struct RelayFailed {           // The last event.
+    std::string why;           // "no pong within 5 s": the caller knows which relay it was.
+    base::Duration silence{};  // For how long an answer has been missing.
+    bool is_refusal = false;   // Somebody answered the request, and would answer the next one in the same way.
+};
+// Views are valid until next() is called again.
+using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, RelayAnswered, wire::RelayPeerGone,
+                                      wire::RelayStatus, wire::RelayRestarting, RelayFailed>;
+
+struct RelayClientCounters {
+    std::uint64_t datagrams_sent = 0, datagrams_received = 0;  // A batch counts each of its datagrams.
+    std::uint64_t bytes_sent = 0, bytes_received = 0;          // Of datagrams.
+    std::uint64_t dropped_full = 0;                            // A batch may be dropped in part.
+    std::uint64_t dropped_too_large = 0;                       // Longer than a frame can hold.
+    std::uint64_t dropped_pongs = 0;
+    RelayClientCounters& operator+=(const RelayClientCounters& other);
+};
+
+std::uint64_t datagrams_in(const wire::RelayDatagrams& batch);
+
+class RelayClient {
+public:
+    static constexpr base::Duration kUnansweredFor = std::chrono::seconds(1);
+    static constexpr std::size_t kUnansweredSends = 4;
+
+    // For a connection that is open. `key` and `rng`, which must be seeded by true randomness, outlive the client.
+    RelayClient(const wire::RelayUrl& url, RelayClientConfig config, const base::SecretKey& key, base::Rng& rng,
+                base::TimePoint now);
+
+    // `input` is what the relay sent. It is changed, and must stay valid until next() returned nothing.
+    void put(std::span<std::uint8_t> input, base::TimePoint now);
+    std::optional<RelayClientEvent> next();
+    void on_deadline(base::TimePoint now);  // What comes of it is told by next().
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    // Once accepted; before, datagrams are dropped.
+    void send(const wire::RelayDatagrams& datagrams);
+    // Called after each send(). True: a ping went out, so next_deadline() has changed.
+    [[nodiscard]] bool note_sent(base::TimePoint now);
+    void check(base::TimePoint now);
+
+    // What is to be written to the connection; sent() takes away what was written.
+    [[nodiscard]] base::ByteView outgoing() const { return base::ByteView(outgoing_).subspan(written_); }
+    void sent(std::size_t bytes);
+
+    [[nodiscard]] bool accepted() const { return state_ == State::accepted; }
+    [[nodiscard]] const RelayClientCounters& counters() const { return counters_; }
+
+private:
+    enum class State : std::uint8_t { upgrading, proving, accepted, failed };
+    struct Ping {
+        wire::RelayPing frame;
+        base::TimePoint sent;
+        base::Duration timeout;
+        std::optional<base::Duration> round_trip = std::nullopt;  // Once the pong came.
+        bool forwards = false;                                    // Or it need not prove that.
+    };
+
+    std::optional<RelayClientEvent> finish_upgrade();
+    std::optional<RelayClientEvent> take(const WebSocketMessage& message);
+    std::optional<RelayClientEvent> take_frame(const wire::RelayFrame& frame);
+    std::optional<RelayClientEvent> take_greeting(const wire::RelayFrame& frame);
+    void take_pong(const wire::RelayPong& pong);
+    std::optional<RelayClientEvent> take_datagrams(const wire::RelayDatagrams& datagrams);
+    std::optional<RelayClientEvent> finish_ping();
+    RelayClientEvent fail(std::string why);
+    RelayClientEvent refused(std::string why);
+    void write(const wire::RelayFrame& frame);
+    void write_datagrams(const wire::RelayDatagrams& datagrams);
+    void ping();
+    [[nodiscard]] bool may_answer();
+    [[nodiscard]] base::TimePoint pong_deadline() const;
+    WebSocketMask mask();
+
+    const RelayClientConfig config_;
+    const base::SecretKey& key_;
+    base::Rng& rng_;
+    const std::string canonical_url_;
+    WebSocketNonce nonce_{};
+    State state_ = State::upgrading;
+    wire::RelayVersion version_ = wire::RelayVersion::v2;
+    base::TimePoint now_;
+    base::TimePoint heard_;      // When the relay sent something last.
+    base::TimePoint next_ping_;  // Before the client is accepted: the end of its patience.
+    std::optional<Ping> ping_;
+    std::size_t unanswered_ = 0;        // Sends since `heard_`,
+    base::TimePoint unanswered_since_;  // and when the first one was.
+    bool displaced_ = false;            // Another connection gets what is for our key.
+    std::optional<base::Duration> round_trip_;
+    std::optional<std::string> failure_;  // Not told yet.
+    base::Bytes head_;                    // Of the answer to the upgrade, and what came with it.
+    WebSocketReader reader_{WebSocketReads::servers, wire::kRelayFrameMax};
+    base::Bytes outgoing_;
+    std::size_t written_ = 0;  // Of outgoing_.
+    RelayClientCounters counters_;
+};
+
+// The time from one attempt to the next: 10 ms, doubling up to a ceiling. Half of it is random, so that the clients of
+// one relay do not come back at the same moment.
+//
+// An attempt at a relay that is away costs one TCP packet, so the ceiling is kAwayMin: a thousand clients send 700
+// packets a second. In a long outage the ceiling is a kAwayShare-th of the outage, up to kLast. An attempt that is
+// refused may cost both sides a TLS handshake, and has kLast as its ceiling from the start.
+class RelayBackoff {
+public:
+    static constexpr base::Duration kFirst = std::chrono::milliseconds(10);
+    static constexpr base::Duration kAwayMin = std::chrono::seconds(2);
+    static constexpr int kAwayShare = 60;
+    static constexpr base::Duration kLast = std::chrono::seconds(16);
+
+    enum class Failure : std::uint8_t { away, refused };
+    base::Duration next(base::Rng& rng, Failure failure);
+    void reset() { *this = {}; }
+
+private:
+    base::Duration step_ = kFirst;
+    base::Duration waited_{};
+};
+
+}  // namespace grapevine::relay

@@ -1,0 +1,56 @@
+#pragma once
+
+// One connection of a RelayServer. For its sources only.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "net/relay/relay_server.hpp"
+
+namespace grapevine::relay {
+
+enum class RelayServer::Phase : std::uint8_t {
+    request,  // The HTTP request is not complete.
+    proving,  // The key is not proven.
+    member,   // Datagrams flow.
+    ending,   // Once all is sent, the connection ends.
+    ended,    // The owner was told to close it.
+};
+
+// What is needed until a key is proven.
+struct RelayServer::Greeting {
+    base::Bytes head;
+    std::size_t bytes = 0;  // After the request.
+    wire::RelayVersion version = wire::RelayVersion::v2;
+    wire::RelayChallenge challenge;
+};
+
+struct RelayServer::Client {
+    RelayClientRef ref;
+    base::SocketAddr from;
+    Phase phase = Phase::request;
+    bool waiting = false;  // In waiting_.
+    bool is_fresh = false;
+    bool paused = false;
+    bool got_message = false;  // In the last input.
+    bool stuck = false;        // Took none of its queue since the last sweep().
+    bool moved = false;        // Took some of its queue since it last counted as alive.
+    base::EndpointId id;
+    std::string token;
+    WebSocketReader reader{WebSocketReads::clients, kGreetingMax};
+    std::unique_ptr<Greeting> greeting;
+    std::unique_ptr<SendQueue> queue;        // While something waits.
+    std::size_t counted_bytes = 0;           // Of the queue, in queued_bytes_.
+    std::size_t unfinished_bytes = 0;        // Of the reader, in unfinished_bytes_.
+    std::vector<RelayClientRef> recipients;  // Sorted.
+    Client* older = nullptr;                 // The former connection with this key.
+    Line* line = nullptr;
+    Client* before = nullptr;
+    Client* after = nullptr;
+    base::TimePoint since;          // When it entered its line.
+    base::TimePoint message_since;  // When the message began of which a part is here.
+    ByteLimit sent;
+};
+
+}  // namespace grapevine::relay

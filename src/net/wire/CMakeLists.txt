@@ -1,0 +1,1 @@
+grapevine_layer(net_wire DEPENDS base_wire LABELS golden)

@@ -1,0 +1,102 @@
+#include "net/wire/path_probe.hpp"
+
+#include <algorithm>
+
+#include "base/wire/postcard.hpp"
+#include "net/wire/addr_codec.hpp"
+
+namespace grapevine::wire {
+
+namespace {
+
+constexpr std::uint8_t kFirstByte = 0x30;
+constexpr std::uint8_t kThroughRelay = 0x02;
+constexpr std::size_t kMacBytes = 16;
+constexpr std::size_t kHeadBytes = 1 + sizeof(ProbeTag::bytes) + 8;
+constexpr std::string_view kDialledContext = "grapevine path probe 1: by the side that dialled";
+constexpr std::string_view kAcceptedContext = "grapevine path probe 1: by the side that accepted";
+constexpr std::string_view kTagContext = "grapevine path probe 1: tag";
+
+ProbeKey derive(std::string_view context, const PathSecret& secret) {
+    ProbeKey key{base::blake3_derive_key(context, secret), {}};
+    const base::Blake3Hash tag = base::blake3_derive_key(kTagContext, key.key);
+    std::copy_n(tag.begin(), key.tag.bytes.size(), key.tag.bytes.begin());
+    return key;
+}
+
+base::Blake3Hash mac_of(base::ByteView content, const ProbeKey& key) {
+    return base::blake3_keyed(key.key, content);
+}
+
+// In a time that does not depend on where the first difference is.
+bool same_mac(base::ByteView mac, const base::Blake3Hash& expected) {
+    std::uint8_t difference = 0;
+    for (std::size_t i = 0; i < kMacBytes; ++i)
+        difference |= static_cast<std::uint8_t>(mac[i] ^ expected[i]);
+    return difference == 0;
+}
+
+}  // namespace
+
+ProbeKeys probe_keys(const PathSecret& secret, ProbeSide side) {
+    ProbeKeys keys{derive(kDialledContext, secret), derive(kAcceptedContext, secret)};
+    if (side == ProbeSide::accepted) std::swap(keys.ours, keys.theirs);
+    return keys;
+}
+
+base::Bytes encode(const PathProbe& probe, const ProbeKey& key, std::size_t size) {
+    Writer out(std::max(size, kProbeBytesMin));
+    out.u8(static_cast<std::uint8_t>(kFirstByte | static_cast<std::uint8_t>(probe.kind)));
+    out.raw(key.tag.bytes);
+    for (int shift = 56; shift >= 0; shift -= 8)
+        out.u8(static_cast<std::uint8_t>(probe.nonce >> static_cast<unsigned>(shift)));
+    if (probe.kind == ProbeKind::answer) {
+        if (probe.seen_at)
+            write(out, *probe.seen_at);
+        else
+            out.u8(kThroughRelay);
+    } else {
+        const std::size_t whole = std::clamp(size, kProbeBytesMin, kProbeBytesMax);
+        while (out.size() + kMacBytes < whole)
+            out.u8(0);
+    }
+    base::Bytes bytes = out.take();
+    const base::Blake3Hash mac = mac_of(bytes, key);
+    bytes.insert(bytes.end(), mac.begin(), mac.begin() + kMacBytes);
+    return bytes;
+}
+
+base::Bytes empty_path_probe() {
+    return {kFirstByte};
+}
+
+std::optional<ProbeTag> tag_of(base::ByteView datagram) {
+    if (datagram.size() < kHeadBytes + kMacBytes) return std::nullopt;
+    ProbeTag tag;
+    std::copy_n(datagram.begin() + 1, tag.bytes.size(), tag.bytes.begin());
+    return tag;
+}
+
+base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKey& key) {
+    if (datagram.size() < kHeadBytes + kMacBytes || datagram.size() > kProbeBytesMax)
+        return base::invalid("path probe: a length of " + std::to_string(datagram.size()) + " bytes");
+    if (!is_path_probe(datagram)) return base::invalid("path probe: no first byte of one");
+    const base::ByteView content = datagram.first(datagram.size() - kMacBytes);
+    if (!same_mac(datagram.last(kMacBytes), mac_of(content, key))) return base::invalid("path probe: a wrong MAC");
+    PathProbe probe;
+    probe.kind = static_cast<ProbeKind>(content[0] & 1U);
+    for (std::size_t i = 1 + sizeof(ProbeTag::bytes); i < kHeadBytes; ++i)
+        probe.nonce = probe.nonce << 8U | content[i];
+    if (probe.kind == ProbeKind::challenge) {
+        // An answer must not be longer than what it answers.
+        if (datagram.size() < kProbeBytesMin) return base::invalid("path probe: a challenge that is too short");
+        return probe;
+    }
+    const base::ByteView rest = content.subspan(kHeadBytes);
+    if (!rest.empty() && rest[0] == kThroughRelay) return probe;
+    Reader in("path probe", rest);
+    probe.seen_at = read_socket_addr(in);
+    return in.finish(std::move(probe));
+}
+
+}  // namespace grapevine::wire

@@ -1,7 +1,0 @@
-#include <grapevine/node.hpp>
-
-#include "node_types/presets.hpp"
-
-int main(int argc, char** argv) {
-    return grapevine::node_main(grapevine::apps::preset_of("registry"), argc, argv);
-}

@@ -1,1 +1,0 @@
-grapevine_layer(paths DEPENDS base wire telemetry)

@@ -1,0 +1,56 @@
+#pragma once
+
+// Lossless output on the event loop, for data that must arrive even if its reader is slow, such as a ready line or the
+// bytes of a stream.
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "platform/log/stream_writer.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+// Writes what there is room for, and keeps the rest until the reader goes on: for a program whose output must arrive
+// whole. What is kept is bounded by whoever looks at pending().
+class Output {
+public:
+    // `runtime` outlives this.
+    Output(Runtime& runtime, int fd) : runtime_(runtime), writer_(fd) {}
+    ~Output();
+    Output(const Output&) = delete;
+    Output& operator=(const Output&) = delete;
+
+    void write(std::string_view data);
+    // Bytes kept.
+    [[nodiscard]] std::size_t pending() const { return buffer_.size() - sent_; }
+    // The reader has gone away, or the disk is full; what is written is thrown away. error() is the errno.
+    [[nodiscard]] bool broken() const { return error_ != 0; }
+    [[nodiscard]] int error() const { return error_; }
+    // Called after each write that followed a full one, and when the reader goes away.
+    void on_progress(std::function<void()> progress) { progress_ = std::move(progress); }
+    // Writes what is left, waiting for the reader: for the end of a program. Once that was asked to end by a signal, a
+    // reader that takes nothing for a second is left alone.
+    void finish();
+
+private:
+    std::size_t put(std::string_view data);
+    void wait_for_room();
+    void pump();
+
+    Runtime& runtime_;
+    StreamWriter writer_;
+    std::function<void()> progress_;
+    std::string buffer_;
+    std::size_t sent_ = 0;
+    Fd room_;  // Readable while there is room.
+    std::optional<WatchId> watch_;
+    std::optional<TaskId> retry_;
+    bool waiting_ = false;
+    int error_ = 0;  // The first one: what follows would come after a hole.
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,112 @@
+#include "platform/log/stream_writer.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <climits>
+#include <string>
+#include <utility>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace grapevine::io {
+
+namespace {
+
+bool has_room(int fd) {
+    pollfd asked{.fd = fd, .events = POLLOUT, .revents = 0};
+    return ::poll(&asked, 1, 0) > 0;  // An error counts as room: write(2) then says which.
+}
+
+}  // namespace
+
+void occupy_standard_streams() {
+    for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+        if (::fcntl(fd, F_GETFD) < 0 && errno == EBADF) {
+            // The lowest free number is this one. It stays open, and is inherited as others are.
+            static_cast<void>(::open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY));
+        }
+    }
+}
+
+Fd open_again(int fd, int access) {
+    struct stat info{};
+    if (::fstat(fd, &info) != 0 || (!S_ISFIFO(info.st_mode) && ::isatty(fd) != 1)) return {};
+    const std::string name = "/proc/self/fd/" + std::to_string(fd);
+    return Fd(::open(name.c_str(), access | O_NONBLOCK | O_NOCTTY | O_CLOEXEC));
+}
+
+void StreamWriter::choose_way() {
+    struct stat info{};
+    way_ = Mode::plain;
+    if (::fstat(fd_, &info) != 0) return;
+    if (S_ISSOCK(info.st_mode)) {
+        way_ = Mode::socket;
+        return;
+    }
+    const bool pipe = S_ISFIFO(info.st_mode);
+    own_ = open_again(fd_, O_WRONLY);
+    if (!own_.valid() && (pipe || ::isatty(fd_) == 1)) {
+        way_ = Mode::shared;
+        // A pipe is writable when PIPE_BUF bytes fit (pipe(7)); of a terminal nothing but one byte is certain.
+        piece_ = pipe ? PIPE_BUF : 1;
+    }
+}
+
+long StreamWriter::put(std::string_view data) const {
+    switch (way_) {
+        case Mode::socket: return ::send(fd_, data.data(), data.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        case Mode::shared:
+            if (!has_room(fd_)) {
+                errno = EAGAIN;
+                return -1;
+            }
+            return ::write(fd_, data.data(), std::min(data.size(), piece_));
+        case Mode::unknown:
+        case Mode::plain: break;
+    }
+    return ::write(own_.valid() ? own_.get() : fd_, data.data(), data.size());
+}
+
+std::size_t StreamWriter::write(std::string_view data) {
+    if (way_ == Mode::unknown) choose_way();
+    error_ = 0;
+    std::size_t taken = 0;
+    while (taken < data.size()) {
+        const long written = put(data.substr(taken));
+        if (written > 0) {
+            taken += static_cast<std::size_t>(written);
+        } else if (written == 0 || errno != EINTR) {
+            error_ = written == 0 || errno == EAGAIN ? 0 : errno;
+            break;
+        }
+    }
+    return taken;
+}
+
+Fd StreamWriter::watch_room() const {
+    const int fd = own_.valid() ? own_.get() : fd_;
+    Fd room(::epoll_create1(EPOLL_CLOEXEC));
+    epoll_event event{.events = EPOLLOUT, .data = {.fd = fd}};
+    return room.valid() && ::epoll_ctl(room.get(), EPOLL_CTL_ADD, fd, &event) == 0 ? std::move(room) : Fd();
+}
+
+void StreamWriter::wait(base::Duration limit) const {
+    const auto time = std::chrono::duration_cast<std::chrono::milliseconds>(limit);
+    pollfd asked{.fd = own_.valid() ? own_.get() : fd_, .events = POLLOUT, .revents = 0};
+    ::poll(&asked, 1, static_cast<int>(time.count()));
+}
+
+bool LineWriter::write(std::string_view line) {
+    rest_.erase(0, writer_.write(rest_));
+    if (!rest_.empty()) return false;
+    const std::size_t taken = writer_.write(line);
+    if (taken > 0) rest_ = line.substr(taken);
+    return taken > 0;
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,150 @@
+#include "platform/loop/end_guard.hpp"
+
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <ctime>
+#include <string_view>
+#include <utility>
+
+#include <poll.h>
+#include <unistd.h>
+
+namespace grapevine::io {
+
+namespace {
+
+constexpr base::Duration kImpatience = base::Duration(std::chrono::milliseconds(500));
+
+using PlainHandler = void (*)(int);
+
+// All of it is read by a signal handler.
+std::atomic<PlainHandler> next_handler[NSIG];
+std::atomic<bool> is_end_asked{false};
+std::atomic<bool> noted{false};  // By a loop, since it was asked.
+std::atomic<std::int64_t> asked_at{0};
+std::atomic<int> strikes{0};
+std::atomic<timer_t> clock_of_end{nullptr};
+std::atomic<bool> has_clock{false};
+
+static_assert(std::atomic<PlainHandler>::is_always_lock_free && std::atomic<std::int64_t>::is_always_lock_free);
+
+std::int64_t now_ns() {
+    timespec time{};
+    ::clock_gettime(CLOCK_MONOTONIC, &time);
+    return std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
+}
+
+// Zero stops it. It runs out twice before it counts: a process that was stopped meanwhile sees only the first.
+void set_clock(base::Duration patience) {
+    if (!has_clock) return;
+    strikes = 0;
+    const std::int64_t half = patience.count() / 2;
+    const timespec time{static_cast<time_t>(half / 1'000'000'000), static_cast<long>(half % 1'000'000'000)};
+    const itimerspec spec{time, time};
+    ::timer_settime(clock_of_end.load(), 0, &spec, nullptr);
+}
+
+// The default action of SIGTERM, and a moment later the clock, end the process even if stderr takes nothing.
+void end_now(std::string_view words) {
+    std::signal(SIGTERM, SIG_DFL);
+    sigset_t term;
+    ::sigemptyset(&term);
+    ::sigaddset(&term, SIGTERM);
+    set_clock(std::chrono::milliseconds(200));
+    ::pthread_sigmask(SIG_UNBLOCK, &term, nullptr);
+    pollfd room{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+    if (::poll(&room, 1, 0) > 0) [[maybe_unused]]
+        const ssize_t written = ::write(STDERR_FILENO, words.data(), words.size());
+    ::kill(::getpid(), SIGTERM);
+    if (::getpid() == 1) ::_exit(128 + SIGTERM);  // No default action ends process 1 of a container.
+}
+
+void on_clock() {
+    if (is_end_asked && ++strikes >= 2) {
+        end_now(
+            "grapevine: asked to end, but its event loop has been stuck for 5 s: killed, without leaving in order\n");
+    }
+}
+
+void on_request() {
+    const std::int64_t now = now_ns();
+    if (!is_end_asked.exchange(true)) {
+        asked_at = now;
+        set_clock(kEndPatience);
+    } else if (!noted && now - asked_at > kImpatience.count()) {
+        end_now("grapevine: asked to end for the second time, and its event loop did not take note: killed\n");
+    }
+}
+
+void handle(int signal, siginfo_t* info, void*) {
+    const int error = errno;
+    if (info != nullptr && info->si_code == SI_TIMER) {
+        on_clock();
+    } else {
+        on_request();
+        if (const PlainHandler next = next_handler[signal]) next(signal);
+    }
+    errno = error;
+}
+
+}  // namespace
+
+bool stays_ignored(int signal) {
+    struct sigaction action{};
+    return (signal == SIGINT || signal == SIGHUP) && ::sigaction(signal, nullptr, &action) == 0 &&
+           action.sa_handler == SIG_IGN;
+}
+
+bool SignalEcho::is_echo(int signal, base::TimePoint now) {
+    if (signal != SIGINT && signal != SIGTERM) return false;
+    const auto before = std::exchange(last_, now);
+    return before && now - *before < kLatest;
+}
+
+void guard_end(int signal) {
+    struct sigaction action{};
+    if ((signal != SIGINT && signal != SIGTERM) || ::sigaction(signal, nullptr, &action) != 0 ||
+        (action.sa_flags & SA_SIGINFO) != 0 || action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) {
+        return;  // Guarded already, or nobody handles it.
+    }
+    next_handler[signal] = action.sa_handler;
+    if (!has_clock) {
+        sigevent event{};
+        event.sigev_notify = SIGEV_SIGNAL;
+        event.sigev_signo = SIGTERM;
+        timer_t timer{};
+        if (::timer_create(CLOCK_MONOTONIC, &event, &timer) == 0) {
+            clock_of_end = timer;
+            has_clock = true;
+        }
+    }
+    action.sa_sigaction = handle;
+    action.sa_flags |= SA_SIGINFO;
+    ::sigaction(signal, &action, nullptr);
+}
+
+void end_guard_turn_begins() {
+    if (is_end_asked) set_clock(kEndPatience);
+}
+
+void end_guard_turn_ends() {
+    if (!is_end_asked) return;
+    noted = true;
+    set_clock(base::Duration(0));
+}
+
+void end_guard_loop_ends() {
+    noted = false;
+}
+
+void note_end_asked() {
+    is_end_asked = true;
+}
+
+bool end_was_asked() {
+    return is_end_asked;
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,31 @@
+#pragma once
+
+// Reaps orphaned processes.
+//
+// In a container, this program is often process 1, and inherits every process whose parent has ended, such as a
+// background job of `serve --exec`. These would remain as zombies. This class reaps children that were dead at two
+// checks in a row, at least Upkeep::kEvery apart. Code that starts a child on purpose has waited for it long before.
+
+#include <optional>
+#include <set>
+
+#include <sys/types.h>
+
+#include "platform/loop/upkeep.hpp"
+
+namespace grapevine::io {
+
+class OrphanReaper {
+public:
+    // Does nothing, and costs nothing, where this process is nobody's parent by default: not process 1, and no
+    // subreaper (prctl(2)).
+    explicit OrphanReaper(Runtime& runtime);
+
+private:
+    void look();
+
+    std::set<pid_t> dead_;  // At the last look.
+    std::optional<Upkeep> upkeep_;
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,146 @@
+#pragma once
+
+// The event loop, a single-threaded Boost.Asio context. Everything on it belongs to the thread that calls run(). Other
+// threads may call only post() and stop().
+//
+// A *turn* is one callback and the work that it defers. The clock is read once per turn. Deferred work runs at the end
+// of the turn, so that inputs are gathered first and their output is written once.
+//
+// *Quiet* work runs just before the loop would sleep, so it does not delay input. Under load it waits at most
+// kQuietMax. It never causes a wake-up.
+//
+// A timer has a slack: it may run that much late, but never early, so that timers share wake-ups (timer_table.hpp). All
+// timers share one kernel timer. That is moved only if the next deadline comes closer, or recedes by more than
+// kRearmSlack.
+//
+// Callbacks are held by id. Cancelling an unknown id does nothing, and a callback may cancel itself.
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <source_location>
+#include <string_view>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/log/log.hpp"
+#include "platform/loop/loop_lag.hpp"
+#include "platform/loop/loop_owner.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace boost::asio {
+class io_context;
+}
+
+namespace grapevine::io {
+
+class LoopShare;
+
+struct TaskId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const TaskId&, const TaskId&) = default;
+};
+struct WatchId {
+    std::uint64_t value = 0;
+    friend auto operator<=>(const WatchId&, const WatchId&) = default;
+};
+
+class Runtime {
+public:
+    static constexpr base::Duration kRearmSlack = base::Duration(std::chrono::milliseconds(1));
+    static constexpr base::Duration kQuietMax = base::Duration(std::chrono::milliseconds(1));
+
+    using Work = std::function<void()>;
+
+    Runtime();
+    ~Runtime();
+    Runtime(const Runtime&) = delete;
+    Runtime& operator=(const Runtime&) = delete;
+
+    // Runs until stop(); a stop() that came first counts. May be called again.
+    void run();
+    // Ends run() when the present turn is over. Safe from any thread.
+    void stop();
+    // Runs `work` in a turn of its own, in order. Safe from any thread.
+    void post(Work work);
+
+    // For a loop of somebody else: run_ready() runs what is ready and never waits; poll() finds descriptor() readable
+    // when there is more. Under load it returns after some turns, and the descriptor is readable then. False: stop()
+    // was called.
+    base::Result<int> descriptor();
+    bool run_ready();
+
+    // Aborts if the loop belongs to another thread (loop_owner.hpp).
+    void check_thread(const std::source_location& where) const { owner_.check(where); }
+    [[nodiscard]] bool allows_this_thread() const { return owner_.allows_this_thread(); }
+
+    // A callback of the application let an exception escape: told in the log, and counted.
+    void note_exception(std::string_view callback, std::string_view what);
+    [[nodiscard]] std::uint64_t exceptions() const { return exceptions_; }
+
+    // Runs `work` at the end of this turn (outside a turn: of the next).
+    TaskId defer(Work work);
+    // Runs `work` once nothing else is ready to run, at most about kQuietMax from now.
+    TaskId when_quiet(Work work);
+    // Runs `work` once, not before `when` and at the latest at `when + slack` as far as the machine allows.
+    // `kind` is what the ledger counts it as.
+    TaskId at(base::TimePoint when, base::Duration slack, Work work, telemetry::Kind kind = telemetry::Kind::timer);
+    void cancel(TaskId task);
+
+    // Calls `readable` whenever `fd` has something to read or an error to report; it must consume that or unwatch. The
+    // descriptor becomes non-blocking and stays the caller's, who must unwatch before closing it. A file that the
+    // kernel cannot watch counts as always readable. Errors: bad descriptor, or already watched.
+    base::Result<WatchId> watch(int fd, Work readable);
+    // Calls `writable` once, when the watched descriptor can take data.
+    void when_writable(WatchId watch, Work writable);
+    // Calls `failed` once, when it has an error, has hung up or has urgent data; also while reading is paused.
+    void when_failed(WatchId watch, Work failed);
+    // Stops or resumes the calls of `readable`: back-pressure.
+    void pause_reading(WatchId watch);
+    void resume_reading(WatchId watch);
+    void unwatch(WatchId watch);
+
+    // Calls `handler` in a turn for each of the signals, instead of their default action. Once per runtime.
+    // SIGINT and SIGHUP that the process was started to ignore (nohup) stay ignored. After SIGINT or SIGTERM the
+    // process ends even if the loop is stuck (end_guard.hpp).
+    void on_signal(std::initializer_list<int> signals, std::function<void(int)> handler);
+
+    // The time at which this turn began; outside a turn, the time now.
+    [[nodiscard]] base::TimePoint now() const;
+    [[nodiscard]] base::WallTime wall_now() const;
+    // For tests on a running process: from now on its wall clock is ahead by so much more, or less. The log keeps the
+    // machine's time, so that it can be compared with others.
+    void skew_wall(base::Duration by) { wall_skew_ += by; }
+    [[nodiscard]] base::Duration wall_skew() const { return wall_skew_; }
+    // Turns so far: what an idle process should have few of.
+    [[nodiscard]] std::uint64_t turns() const;
+    [[nodiscard]] const LoopLag& lag() const;
+
+    [[nodiscard]] Log& log();
+    // Timers and watches of this loop, all nodes' on it.
+    [[nodiscard]] const telemetry::Ledger& ledger() const;
+    // Scratch memory for reading sockets, `bytes` long at least, shared by all that read in this runtime, valid until
+    // the turn ends. Untouched pages cost nothing.
+    [[nodiscard]] std::span<std::uint8_t> scratch(std::size_t bytes);
+    // For LoopShare::of().
+    [[nodiscard]] std::weak_ptr<LoopShare>& share() { return share_; }
+    // For services that are written on Asio itself.
+    [[nodiscard]] boost::asio::io_context& context();
+
+private:
+    class Impl;
+    Fd wake_;                       // An event that descriptor() watches, once it was asked for; outlives the watch.
+    std::atomic<int> wake_fd_{-1};  // The same, for other threads.
+    std::unique_ptr<Impl> impl_;
+    LoopOwner owner_;
+    std::weak_ptr<LoopShare> share_;
+    std::uint64_t exceptions_ = 0;
+    base::Duration wall_skew_{};
+};
+
+}  // namespace grapevine::io

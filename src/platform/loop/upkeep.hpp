@@ -1,0 +1,36 @@
+#pragma once
+
+// Runs occasional checks on wake-ups that the loop has anyway, such as whether a file still exists or a child needs
+// reaping.
+
+#include <functional>
+#include <utility>
+
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+class Upkeep {
+public:
+    static constexpr base::Duration kEvery = base::Duration(std::chrono::seconds(5));  // At least; at most twice that.
+
+    // `runtime` outlives this. The first look is after kEvery.
+    Upkeep(Runtime& runtime, std::function<void()> look) : runtime_(runtime), look_(std::move(look)) { wait(); }
+    ~Upkeep() { runtime_.cancel(timer_); }
+    Upkeep(const Upkeep&) = delete;
+    Upkeep& operator=(const Upkeep&) = delete;
+
+private:
+    void wait() {
+        timer_ = runtime_.at(runtime_.now() + kEvery, kEvery, [this] {
+            wait();
+            look_();
+        });
+    }
+
+    Runtime& runtime_;
+    std::function<void()> look_;
+    TaskId timer_;
+};
+
+}  // namespace grapevine::io

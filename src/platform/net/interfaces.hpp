@@ -1,0 +1,61 @@
+#pragma once
+
+// The addresses of this machine's interfaces, and a watch on their changes.
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/socket_addr.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::io {
+
+// What an address is good for, best first. A digest carries eight addresses, and a host with containers has more.
+//
+//  - default_route: the interface through which this machine reaches everybody, so it is where others reach it. Also a
+//    bridge or a veth can be that: on a host of virtual machines, and inside a container.
+//  - device: any other network card, or what stands for one (bond, VLAN).
+//  - tunnel: VPNs and TUN devices. Only who is in the same VPN gets there.
+//  - container: bridges and what hangs on them (docker0, br-*, virbr0, cni0, podman0, veth*, flannel). Such addresses
+//    exist on many machines at once, and lead from one to itself.
+enum class InterfaceUse : std::uint8_t { default_route, device, tunnel, container, loopback };
+
+// By the name of the kernel's driver ("bridge", "veth", "tun"; empty if unknown), which does not change when somebody
+// names an interface as he likes.
+InterfaceUse judge_interface(std::string_view driver, bool has_default_route, bool is_point_to_point);
+
+struct InterfaceAddr {
+    base::SocketAddr addr;  // Without a port.
+    InterfaceUse use = InterfaceUse::device;
+    friend auto operator<=>(const InterfaceAddr&, const InterfaceAddr&) = default;
+};
+
+// Of the interfaces that are up, best first. No link-local addresses, which mean nothing elsewhere.
+std::vector<InterfaceAddr> interface_addrs();
+
+// Whether an interface has this IP address now.
+bool is_on_this_machine(base::SocketAddr addr);
+
+// Calls `changed` when addresses or links change (rtnetlink), without a timer. Quiet where the kernel refuses the
+// socket.
+class InterfaceWatch {
+public:
+    InterfaceWatch(Runtime& runtime, std::function<void()> changed);
+    ~InterfaceWatch();
+    InterfaceWatch(const InterfaceWatch&) = delete;
+    InterfaceWatch& operator=(const InterfaceWatch&) = delete;
+
+private:
+    void drain();
+    Runtime& runtime_;
+    std::function<void()> changed_;
+    Fd socket_;
+    std::optional<WatchId> watch_;
+};
+
+}  // namespace grapevine::io

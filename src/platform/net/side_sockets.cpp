@@ -1,0 +1,88 @@
+#include "platform/net/side_sockets.hpp"
+
+#include <utility>
+
+#include <sys/resource.h>
+
+namespace grapevine::io {
+
+namespace {
+
+bool has_room_for_descriptor() {
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
+    const auto census = process_census().census;
+    return census[static_cast<std::size_t>(telemetry::Kind::descriptor)].tally.alive() < limit.rlim_cur / 2;
+}
+
+}  // namespace
+
+SideSockets::~SideSockets() {
+    for (auto& [port, socket] : sockets_)
+        close(socket);
+}
+
+void SideSockets::open_only(const std::set<std::uint16_t>& ports, const base::SocketAddr& like) {
+    if (ports.empty() && sockets_.empty()) return;
+    for (auto it = sockets_.begin(); it != sockets_.end();) {
+        if (ports.contains(it->first)) {
+            ++it;
+            continue;
+        }
+        close(it->second);
+        it = sockets_.erase(it);
+    }
+    for (const std::uint16_t port : ports)
+        if (!sockets_.contains(port)) open(port, like);
+}
+
+void SideSockets::open(std::uint16_t port, const base::SocketAddr& like) {
+    Socket& socket = sockets_[port];
+    base::SocketAddr addr = like;
+    addr.port = port;
+    auto udp = has_room_for_descriptor() ? UdpSocket::bind(addr) : tl::unexpected(base::Error{});
+    if (!udp) {
+        ++refused_;
+        return;
+    }
+    const auto watch = runtime_.watch((*udp)->fd(), [this, &opened = **udp] { on_readable_(opened); });
+    if (!watch) {
+        ++refused_;
+        return;
+    }
+    socket = {std::move(*udp), *watch, std::make_unique<ConnectionRoom>(1)};
+}
+
+void SideSockets::close(Socket& socket) {
+    if (!socket.udp) return;
+    runtime_.unwatch(socket.watch);
+    closed_ += socket.udp->counters();
+}
+
+bool SideSockets::send(std::uint16_t port, const quic::Transmit& batch) {
+    const auto found = sockets_.find(port);
+    if (found == sockets_.end() || !found->second.udp) return false;
+    UdpSocket& udp = *found->second.udp;
+    const bool was_blocked = udp.blocked();
+    udp.send(batch);
+    if (!was_blocked && udp.blocked()) await_writable(port, found->second.watch);
+    return true;
+}
+
+void SideSockets::await_writable(std::uint16_t port, WatchId watch) {
+    runtime_.when_writable(watch, [this, port, watch] {
+        const auto found = sockets_.find(port);
+        if (found == sockets_.end() || found->second.watch != watch) return;
+        found->second.udp->on_writable();
+        if (found->second.udp->blocked()) await_writable(port, watch);
+    });
+}
+
+UdpCounters SideSockets::counters() const {
+    UdpCounters sum = closed_;
+    for (const auto& [port, socket] : sockets_)
+        if (socket.udp) sum += socket.udp->counters();
+    return sum;
+}
+
+}  // namespace grapevine::io

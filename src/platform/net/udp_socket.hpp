@@ -1,0 +1,132 @@
+#pragma once
+
+// A non-blocking UDP socket of one address family, for QUIC. It supports GSO, GRO, recvmmsg, ECN (RFC 9000 section
+// 13.4), and the local address of received datagrams. It never fragments: a packet that is too large is dropped and
+// counted (section 14). ICMP errors are unauthenticated, so they are only hints (section 14.2.1).
+//
+// If the kernel lacks GSO, GRO or ECN, the socket notices that once and works without it.
+//
+// On EAGAIN, datagrams wait in a bounded queue until the socket is writable. If that queue is full, the newest are
+// dropped and counted, and QUIC recovers as from any loss. Any other error drops and counts the datagram, because the
+// kernel would not signal when to retry.
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <span>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "net/quic/quic_types.hpp"
+#include "platform/files/fd.hpp"
+
+namespace grapevine::io {
+
+struct UdpCounters {
+    std::uint64_t gso_batches_sent = 0, datagrams_sent = 0, bytes_sent = 0;
+    std::uint64_t gso_batches_received = 0, datagrams_received = 0, bytes_received = 0;
+    std::uint64_t reads = 0, sends = 0;     // System calls.
+    std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
+    std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue, or that the device dropped.
+    std::uint64_t dropped_too_large = 0;    // Larger than the path: lost probes of the path's size, mostly.
+    std::uint64_t dropped_unreachable = 0;  // No route, no permission, network down.
+    std::uint64_t dropped_kernel = 0;       // Received by the kernel but lost for want of buffer.
+    std::uint64_t dropped_truncated = 0;
+    std::uint64_t unreachable_hints = 0;
+
+    UdpCounters& operator+=(const UdpCounters& more);
+};
+
+struct UdpFeatures {
+    bool gso = false;
+    bool gro = false;
+    bool ecn = false;
+    bool error_queue = false;
+    int receive_buffer_bytes = 0;
+    int send_buffer_bytes = 0;
+};
+
+class UdpSocket {
+public:
+    static constexpr std::size_t kReadsPerCall = 8;
+    static constexpr std::size_t kReadBytes = 64U * 1024U;
+    static constexpr std::size_t kScratchBytes =
+        kReadsPerCall * kReadBytes;                                // What receive() needs; see Runtime::scratch.
+    static constexpr std::size_t kReceiveBudgetBytes = 1U << 20U;  // Per receive(): then others get their turn.
+    static constexpr std::size_t kSegmentsMax = 64;                // UDP_MAX_SEGMENTS of older kernels.
+    static constexpr std::size_t kBatchBytesMax = 65000;           // Below the 65,507 bytes of a UDP payload.
+    static constexpr std::size_t kPendingBatchesMax = 64;
+    static constexpr std::size_t kPendingBytesMax = 512U * 1024U;
+    static constexpr int kKernelBufferBytes = 2 * 1024 * 1024;  // Asked for; the kernel grants up to its own limit.
+
+    using ReceiveSink = std::function<void(const quic::ReceivedDatagram&)>;
+    using UnreachableSink = std::function<void(const base::SocketAddr&, quic::Unreachable)>;
+
+    // Errors name the address: busy (port in use), denied, or not an address of this machine.
+    static base::Result<std::unique_ptr<UdpSocket>> bind(const base::SocketAddr& addr);
+
+    UdpSocket(const UdpSocket&) = delete;
+    UdpSocket& operator=(const UdpSocket&) = delete;
+
+    // Reads until the socket is empty or the budget is spent; the datagrams point into `scratch`.
+    void receive(std::span<std::uint8_t> scratch, const ReceiveSink& sink, const UnreachableSink& unreachable);
+    void send(const quic::Transmit& batch);
+    // Whether batches wait for the socket to become writable; then call on_writable().
+    [[nodiscard]] bool blocked() const { return !pending_.empty(); }
+    void on_writable();
+
+    [[nodiscard]] int fd() const { return fd_.get(); }
+    // With the port that the kernel chose.
+    [[nodiscard]] const base::SocketAddr& local() const { return local_; }
+    // As when a NAT in front has made a new mapping: datagrams leave from where `fresh` is bound and come in there, and
+    // the former port leads nowhere. local() stays, so that connections go on without knowing. Nobody may watch fd().
+    void move_to(UdpSocket& fresh);
+    // Where it is bound: local(), but after move_to().
+    [[nodiscard]] const base::SocketAddr& bound() const { return bound_; }
+    [[nodiscard]] const UdpCounters& counters() const { return counters_; }
+    [[nodiscard]] int send_error() const { return send_error_; }  // The errno of the last refused send.
+    [[nodiscard]] const UdpFeatures& features() const { return features_; }
+    // From now on sends one by one, as where the kernel has no GSO.
+    void disable_gso() { features_.gso = false; }
+
+private:
+    enum class Sent { yes, blocked, refused, failed };
+    struct Pending {
+        base::SocketAddr local;
+        base::SocketAddr remote;
+        quic::Ecn ecn;
+        std::size_t segment_bytes;
+        base::Bytes payload;
+        std::uint8_t hop_limit;
+    };
+    struct ReadBatch;
+
+    UdpSocket(Fd fd, const base::SocketAddr& local);
+    void probe_features();
+    void set_kernel_buffers();
+    std::size_t read_batch(ReadBatch& batch, std::span<std::uint8_t> scratch);
+    std::size_t deliver(ReadBatch& batch, std::size_t count, const ReceiveSink& sink);
+    // How many entries of the error queue were taken.
+    std::size_t drain_errors(const UnreachableSink& unreachable);
+    void send_chunk(const quic::Transmit& chunk);
+    Sent try_send(const quic::Transmit& chunk);
+    void send_singly(const quic::Transmit& chunk);
+    void count_refused(int error, std::size_t datagrams);
+    void queue(const quic::Transmit& chunk);
+
+    Fd fd_;
+    base::SocketAddr local_;
+    base::SocketAddr bound_;
+    int family_;
+    UdpFeatures features_;
+    UdpCounters counters_;
+    std::uint32_t last_overflow_ = 0;
+    int send_error_ = 0;  // Of the last refused send.
+    std::deque<Pending> pending_;
+    std::size_t pending_bytes_ = 0;
+};
+
+}  // namespace grapevine::io

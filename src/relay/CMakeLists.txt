@@ -1,1 +1,0 @@
-grapevine_layer(relay DEPENDS base wire telemetry)

@@ -1,0 +1,1 @@
+grapevine_layer(admission DEPENDS admission_wire telemetry)

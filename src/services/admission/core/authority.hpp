@@ -1,0 +1,36 @@
+#pragma once
+
+// What the authority of a closed mesh signs: admission tickets and removals. These are pure functions; the
+// caller provides the key and the time.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::admission {
+
+// Sets the time of signing, sorts the rights, and signs the ticket. Errors name the node and the rule: names, types, an
+// expiry that has passed, and wire::kHandSignedLifeMaxS.
+base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, wire::AdmissionTicket ticket,
+                                             base::WallTime wall);
+
+// Until when a removal must last to outlive every ticket that it voids. `ticket` is the node's newest one, or null.
+[[nodiscard]] std::uint64_t removal_expiry(const wire::AdmissionTicket* ticket, base::WallTime wall);
+
+// For people, one row a fact.
+struct TextRow {
+    std::string label;
+    std::string value;
+    friend bool operator==(const TextRow&, const TextRow&) = default;
+};
+std::vector<TextRow> describe(const wire::SignedTicket& ticket, base::WallTime wall);
+
+}  // namespace grapevine::admission

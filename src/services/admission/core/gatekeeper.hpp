@@ -1,0 +1,143 @@
+#pragma once
+
+// Decides who is admitted to a mesh, in which role and until when. A closed mesh has an authority, an offline key that
+// signs admission tickets. A peer whose ticket is accepted holds a *grant*.
+//
+// Rules
+//  1. An open mesh has no authority, and admits everybody as a member or a visitor. A closed mesh admits a peer only by
+//     a ticket that passes every check (examination.hpp). Addresses and earlier grants do not matter.
+//  2. The cause of a denial is counted and logged here. The peer is told only kDenialText.
+//  3. A signature is verified only once (base/verification_memo.hpp), so a repeated hello costs a hash. Expiry,
+//     revocation and policy are checked every time.
+//  4. A grant stays in the table of holders until release(). If the table is full, a closed mesh admits nobody new,
+//     because it could not expel a peer that it has not recorded. An open mesh admits the peer and counts it
+//     (`unrecorded`). If it is closed later, the caller disconnects the peers that have no grant (find()).
+//  5. A record that voids a ticket ends the grant that rests on it (records.hpp).
+//  6. The wall clock decides only expiry. Deadlines are at most recheck_max ahead, so a clock that is set forward takes
+//     effect within that time. A clock that is set back only makes grants last longer.
+//  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
+//     already: an expelled node must still be able to trust a new authority. When an authority is no longer trusted,
+//     its records are dropped, and each grant is checked again. An open mesh keeps the records, in case it is
+//     closed again.
+//  8. While a mesh changes its authority, the tickets of both are accepted. Each authority can revoke only its own
+//     tickets, so a leaked key cannot expel the peers that the other admits.
+//  9. An own ticket that peers would refuse is an error that names the rule. OwnTicketEnds warns before the own ticket
+//     expires, and OwnTicketLost reports when it has become invalid.
+// 10. As an exception, a peer whose ticket was signed by this mesh's authority is told why it is denied. It was a
+//     member, and needs to know what to ask for.
+// 11. A record counts if an authority of this mesh signed it, itself or through an issuer; or that of a peered mesh,
+//     for its own members. Each new record judges again the grants that it can affect.
+// 12. Whoever says that it is of a peered mesh needs a member's ticket of that mesh's authority, for a type that may
+//     visit. Gateways always may, because they look up names.
+// 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
+//
+// The bounds are in Config. An input costs at most two signature checks; a new record or policy also walks the holders.
+// rate_limits.hpp limits how often a peer can cause a check.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "base/verification_memo.hpp"
+#include "services/admission/core/admission_types.hpp"
+#include "services/admission/core/examination.hpp"
+#include "services/admission/core/holders.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::admission {
+
+class Gatekeeper {
+public:
+    // Errors: a name that is none; an own ticket that is missing, unusable, or without an authority to have signed it.
+    static base::Result<Gatekeeper> make(const base::EndpointId& self, Policy policy, const Config& config,
+                                         base::TimePoint now, base::WallTime wall);
+
+    // For a node that cannot turn back any more and whose own ticket make() refused: it judges others by its policy,
+    // and they refuse it. Mesh and type are valid names.
+    static Gatekeeper make_without_ticket(const base::EndpointId& self, Policy policy, const Config& config);
+
+    // Whether the applicant is admitted; if so it is a holder from now on. A denial takes no earlier grant away.
+    [[nodiscard]] Decision judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall);
+    // What the one denied is told.
+    [[nodiscard]] std::string words_for(const Applicant& applicant, const Denial& denial);
+    // The last session or entry that stood on this grant is gone.
+    void release(const Holder& holder) { holders_.erase(holder); }
+
+    // A record as it came, from whomever; `learned` is when this node first had it. False: it is known, outdated or
+    // expired. Errors: it does not count here, or is false.
+    base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
+    // A member's ticket that an issuer has signed, whether it has expired or not.
+    [[nodiscard]] tl::expected<wire::SignedTicket, Denial> examine_renewable(const base::EndpointId& node,
+                                                                             base::ByteView ticket);
+
+    // The mesh must be the same. What the new policy does not admit is in `out`.
+    base::Status set_policy(Policy policy, base::TimePoint now, base::WallTime wall, Effects& out);
+
+    void on_deadline(base::TimePoint now, base::WallTime wall, Effects& out);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return check_at_; }
+
+    [[nodiscard]] bool closed() const { return policy_.authority.has_value(); }
+    [[nodiscard]] const base::EndpointId& self() const { return self_; }
+    [[nodiscard]] const Policy& policy() const { return policy_; }
+    // Null: holds no grant.
+    [[nodiscard]] const Grant* find(const Holder& holder) const;
+    // Whether the tickets of this authority count.
+    [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
+    [[nodiscard]] const Records& records() const { return records_; }
+    // Null: this mesh has none with that one.
+    [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
+    [[nodiscard]] bool has_lost_own() const { return own_.lost; }
+    [[nodiscard]] const Holders& holders() const { return holders_; }
+    // Whose grants rest on tickets of this authority. Reads the ticket of every holder.
+    [[nodiscard]] std::vector<Holder> admitted_by(const base::EndpointId& authority) const;
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+
+private:
+    // What this node's own ticket is good for; without expiry in an open mesh.
+    struct Own {
+        std::optional<std::uint64_t> expires_unix_s;
+        std::uint64_t ends_unix_s = 0;  // From when on it expires soon.
+        bool ends_told = false;
+        bool lost = false;
+        bool is_void = false;  // By a record.
+    };
+
+    Gatekeeper(const base::EndpointId& self, const Config& config);
+
+    [[nodiscard]] base::VerificationMemo& memo() { return config_.verified != nullptr ? *config_.verified : memo_; }
+    [[nodiscard]] static bool trusts(const Policy& policy, const base::EndpointId& authority);
+    // By those of the authority that signed the ticket, if it counts.
+    [[nodiscard]] Rules rules_for(const Policy& policy, base::ByteView ticket) const;
+    [[nodiscard]] base::Result<Own> check_own(const Policy& policy, base::WallTime wall);
+    [[nodiscard]] Decision examine_for(const Applicant& applicant, base::WallTime wall);
+    [[nodiscard]] Decision examine_peered(const wire::Peering& peering, const Applicant& applicant,
+                                          base::WallTime wall);
+    [[nodiscard]] bool counts(const wire::SignedRecord& record) const;
+    void put_out_voided(const std::optional<base::EndpointId>& node, Effects& out);
+    void review_own(Effects& out);
+    [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
+    [[nodiscard]] bool keeps_own(const Policy& policy) const;
+    void say_own_ends(base::WallTime wall, Effects& out);
+    void judge_again(base::WallTime wall, Effects& out);
+    void lose_own(Cause cause, Effects& out);
+    [[nodiscard]] base::TimePoint recheck_at(std::uint64_t expires_unix_s, base::TimePoint now,
+                                             base::WallTime wall) const;
+    void schedule(base::TimePoint now, base::WallTime wall);
+
+    base::EndpointId self_;
+    Config config_;
+    Policy policy_;
+    Own own_;
+    base::VerificationMemo memo_;
+    Holders holders_;
+    Records records_;
+    std::optional<base::TimePoint> check_at_;
+    Counters counters_;
+};
+
+}  // namespace grapevine::admission

@@ -1,0 +1,79 @@
+// Gatekeeper: records, and the visitors of peered meshes.
+
+#include <algorithm>
+
+#include "services/admission/core/gatekeeper.hpp"
+
+namespace grapevine::admission {
+
+bool Gatekeeper::counts(const wire::SignedRecord& record) const {
+    if (record.value.mesh == policy_.mesh) return trusts(record.authority);
+    const wire::Peering* with = peering(record.value.mesh);
+    return with != nullptr && with->authority == record.authority &&
+           !std::holds_alternative<wire::Peering>(record.value.content);
+}
+
+base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall,
+                                           Effects& out) {
+    if (records_.has(envelope)) return false;
+    auto record = wire::read_record(envelope);
+    if (!record) return tl::unexpected(record.error());
+    if (!counts(*record))
+        return base::fail(base::ErrorCode::denied, "record: authority " + record->authority.short_hex() + " of mesh '" +
+                                                       record->value.mesh + "' does not count here");
+    if (!wire::signature_holds(*record, &memo())) return base::invalid("record: its signature is false");
+    const auto* removal = std::get_if<wire::Removal>(&record->value.content);
+    const auto removed = removal != nullptr ? std::optional(removal->node) : std::nullopt;
+    auto added = records_.add(std::move(*record), learned, wall);
+    if (!added || !*added) return added;
+    out.emplace_back(RecordTaken{{envelope.begin(), envelope.end()}});
+    put_out_voided(removed, out);
+    if (!removed) {
+        records_.keep_if([this](const wire::SignedRecord& kept) { return counts(kept); });
+        judge_again(wall, out);
+    }
+    review_own(out);
+    return true;
+}
+
+// Without `node`: all holders.
+void Gatekeeper::put_out_voided(const std::optional<base::EndpointId>& node, Effects& out) {
+    auto holders = holders_.remove_if([&](const Holder& holder, const HolderEntry& entry) {
+        if (node && holder.id != *node) return false;
+        const auto ticket = wire::read_ticket(entry.ticket);
+        return ticket && records_.voiding(ticket->authority, ticket->value) != nullptr;
+    });
+    counters_.revoked += holders.size();
+    if (!holders.empty()) out.emplace_back(Revoked{std::move(holders)});
+}
+
+void Gatekeeper::review_own(Effects& out) {
+    const auto ticket = wire::read_ticket(policy_.own_ticket);
+    const bool is_void = ticket && records_.voiding(ticket->authority, ticket->value) != nullptr;
+    if (std::exchange(own_.is_void, is_void) == is_void) return;
+    own_.lost = false;  // If it has expired as well, the next deadline says so again.
+    is_void ? lose_own(Cause::revoked, out) : void(out.emplace_back(OwnTicketRestored{}));
+    if (!is_void) check_at_ = base::TimePoint{};
+}
+
+Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applicant& applicant, base::WallTime wall) {
+    const Applicant at_home{applicant.id, Use::member, applicant.type, applicant.ticket};
+    const auto ticket = examine({peering.mesh, *peering.authority, &records_}, at_home, wall, memo());
+    if (!ticket) return ticket.error();
+    const std::vector<std::string>& types = peering.visitors.types;
+    if (!types.empty() && applicant.type != wire::kGatewayType && std::ranges::count(types, applicant.type) == 0)
+        return Denial{Cause::wrong_type, "type '" + std::string(applicant.type) + "' of mesh '" + peering.mesh +
+                                             "' may not visit mesh '" + policy_.mesh + "' (grapevine peer)"};
+    return Grant{Use::visitor, {}, ticket->value.expires_unix_s};
+}
+
+tl::expected<wire::SignedTicket, Denial> Gatekeeper::examine_renewable(const base::EndpointId& node,
+                                                                       base::ByteView ticket) {
+    const auto read = wire::read_ticket(ticket);
+    if (!closed() || !read || !read->value.issuance)
+        return tl::unexpected(Denial{Cause::no_ticket, "no ticket that an issuer has signed"});
+    // As a visitor, because its type does not matter.
+    return examine_but_expiry(rules_for(policy_, ticket), {node, Use::visitor, "", ticket}, memo());
+}
+
+}  // namespace grapevine::admission

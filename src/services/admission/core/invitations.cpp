@@ -1,0 +1,63 @@
+#include "services/admission/core/invitations.hpp"
+
+#include "base/wire/postcard.hpp"
+
+namespace grapevine::admission {
+
+namespace {
+
+constexpr std::uint8_t kInvitationsVersion = 1;
+
+InvitationState read_invitation_state(wire::Reader& in) {
+    wire::Rights rights = wire::read_rights(in);
+    if (rights.types.size() != 1 || !wire::check(rights)) in.fail("rights", "must be one type, and grants");
+    if (!in.ok()) return {};
+    InvitationState state{{rights.types.front(), std::move(rights.topics), in.u32("life"), in.u32("uses"),
+                           static_cast<wire::Lifetime>(in.boolean("ephemeral"))},
+                          in.u64("made"),
+                          in.u32("used"),
+                          in.boolean("withdrawn")};
+    state.redeemers.resize(in.count("redeemers", kRedeemersKept));
+    for (auto& [node, unix_ms] : state.redeemers) {
+        node = in.id<base::EndpointId>("redeemer");
+        unix_ms = in.u64("redeemed");
+    }
+    return state;
+}
+
+}  // namespace
+
+base::Bytes encode_invitations(const Invitations& invitations) {
+    wire::Writer out;
+    out.u8(kInvitationsVersion);
+    out.varint(invitations.size());
+    for (const auto& [key, state] : invitations) {
+        out.raw(key.view());
+        wire::write(out, wire::Rights{{state.terms.type}, state.terms.topics});
+        out.varint(state.terms.life_s);
+        out.varint(state.terms.uses);
+        out.u8(static_cast<std::uint8_t>(state.terms.lifetime));
+        out.varint(state.made_unix_ms);
+        out.varint(state.used);
+        out.boolean(state.is_withdrawn);
+        out.varint(state.redeemers.size());
+        for (const auto& [node, unix_ms] : state.redeemers) {
+            out.raw(node.view());
+            out.varint(unix_ms);
+        }
+    }
+    return out.take();
+}
+
+base::Result<Invitations> decode_invitations(base::ByteView bytes) {
+    wire::Reader in("invitations", bytes);
+    if (in.u8("version") != kInvitationsVersion) in.fail("version", "is unknown");
+    Invitations invitations;
+    for (std::size_t left = in.count("invitations", kInvitationsMax); left > 0 && in.ok(); --left) {
+        const auto key = in.id<base::EndpointId>("key");
+        invitations[key] = read_invitation_state(in);
+    }
+    return in.finish(std::move(invitations));
+}
+
+}  // namespace grapevine::admission

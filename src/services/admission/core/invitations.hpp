@@ -1,0 +1,52 @@
+#pragma once
+
+// The invitations that one issuer has made (services/admission/wire/join_token.hpp), and how often each was used. Only
+// this issuer redeems them. So a token never admits more nodes than it is good for, whatever the network does.
+//
+// An invitation is forgotten when it expires. There are at most kInvitationsMax.
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/time.hpp"
+#include "services/admission/wire/join_token.hpp"
+#include "services/admission/wire/rights.hpp"
+
+namespace grapevine::admission {
+
+inline constexpr std::size_t kInvitationsMax = 4096;
+inline constexpr std::uint32_t kInvitationUsesMax = 1'000'000;
+inline constexpr std::size_t kRedeemersKept = 64;
+
+// What the operator says of an invitation.
+struct InvitationTerms {
+    std::string type;
+    std::vector<wire::TopicGrant> topics{};
+    std::uint64_t life_s = 3600;
+    std::uint32_t uses = 1;
+    wire::Lifetime lifetime = wire::Lifetime::lasting;
+    friend bool operator==(const InvitationTerms&, const InvitationTerms&) = default;
+};
+
+struct InvitationState {
+    InvitationTerms terms;
+    std::uint64_t made_unix_ms = 0;
+    std::uint32_t used = 0;
+    bool is_withdrawn = false;
+    // The last kRedeemersKept nodes that used it, and when. One whose answer was lost may ask again.
+    std::vector<std::pair<base::EndpointId, std::uint64_t>> redeemers{};
+    [[nodiscard]] std::uint64_t expires_unix_s() const { return made_unix_ms / 1000 + terms.life_s; }
+    friend bool operator==(const InvitationState&, const InvitationState&) = default;
+};
+
+// By the invitation's public key.
+using Invitations = std::map<base::EndpointId, InvitationState>;
+
+// For a restart. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, made u64, used
+// u32, withdrawn bool, list of (node, time u64)).
+base::Bytes encode_invitations(const Invitations& invitations);
+base::Result<Invitations> decode_invitations(base::ByteView bytes);
+
+}  // namespace grapevine::admission

@@ -1,0 +1,158 @@
+#include "services/admission/core/records.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/blake3.hpp"
+#include "base/wire/postcard.hpp"
+#include "services/admission/core/calendar.hpp"
+
+namespace grapevine::admission {
+
+namespace {
+
+std::uint64_t record_id(base::ByteView envelope) {
+    return wire::first_eight(base::blake3(envelope));
+}
+
+// Of two peerings with one mesh, the greater stays. The id settles a tie, alike on all nodes.
+auto peering_rank(const KeptRecord& kept) {
+    const wire::MeshRecord& record = kept.record.value;
+    return std::tuple(std::get<wire::Peering>(record.content).changed_unix_ms, record.expires_unix_s,
+                      !record.certificate, kept.id);
+}
+
+const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
+    return std::get<wire::IssuerRevocation>(kept.record.value.content);
+}
+
+bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
+    if (record.mesh != ticket.mesh) return false;
+    if (ticket.admitted_unix_ms() > std::get<wire::Removal>(record.content).admitted_until_unix_ms) return false;
+    if (!record.certificate) return true;
+    return !ticket.is_issuers_own() && wire::check_within({ticket.types, {}}, record.certificate->value.rights);
+}
+
+bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::AdmissionTicket& ticket) {
+    if (ticket.node == revocation.issuer) return true;
+    if (ticket.node < revocation.first || revocation.last < ticket.node) return false;
+    if (!wire::rests_on(ticket, revocation.issuer)) return false;
+    if (*ticket.issuer() == revocation.issuer && ticket.expires_unix_s > revocation.expiry_max_unix_s) return true;
+    return !std::ranges::binary_search(revocation.kept, wire::kept_as(ticket));
+}
+
+}  // namespace
+
+template <typename Table>
+bool Records::put(Table& table, typename Table::key_type key, KeptRecord kept) {
+    if (const auto known = table.find(key); known != table.end()) {  // The other keys contain the id.
+        if (peering_rank(kept) <= peering_rank(known->second)) return false;
+        if (kept.record.value.content == known->second.record.value.content) kept.learned = known->second.learned;
+        forget(known->second);
+    }
+    const KeptRecord& placed = table.insert_or_assign(std::move(key), std::move(kept)).first->second;
+    ids_.insert(placed.id);
+    ++of_signer_[wire::signer_of(placed.record)];
+    next_expiry_unix_s_ = std::min(next_expiry_unix_s_, placed.record.value.expires_unix_s);
+    ++version_;
+    return true;
+}
+
+void Records::forget(const KeptRecord& kept) {
+    ids_.erase(kept.id);
+    const Id& signer = wire::signer_of(kept.record);
+    if (--of_signer_.at(signer) == 0) of_signer_.erase(signer);
+    ++version_;
+}
+
+base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learned, base::WallTime wall) {
+    const Id authority = record.authority, signer = wire::signer_of(record);
+    const std::uint64_t id = record_id(record.envelope);
+    if (has_expired(record.value.expires_unix_s, wall) || ids_.contains(id)) return false;
+    for (const auto& [other, kept] : revocations_)
+        if (kept.record.authority == authority && wire::rests_on(record, revocation_in(kept).issuer))
+            return base::fail(base::ErrorCode::denied, "record: its issuer is revoked");
+    const bool is_revocation = std::holds_alternative<wire::IssuerRevocation>(record.value.content);
+    if (const auto count = of_signer_.find(signer);
+        !is_revocation && count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
+        return base::fail(base::ErrorCode::exhausted, "record: its signer has 16,384 that have not expired");
+    const auto content = record.value.content;
+    KeptRecord kept{std::move(record), id, learned};
+    if (const auto* removal = std::get_if<wire::Removal>(&content))
+        return put(removals_, {removal->node, id}, std::move(kept));
+    if (const auto* peering = std::get_if<wire::Peering>(&content)) {
+        if (peerings_.size() >= kPeeringsMax && !peerings_.contains(peering->mesh))
+            return base::fail(base::ErrorCode::exhausted, "record: there are 256 peerings");
+        return put(peerings_, peering->mesh, std::move(kept));
+    }
+    const Id issuer = std::get<wire::IssuerRevocation>(content).issuer;
+    keep_if([&](const wire::SignedRecord& one) { return one.authority != authority || !wire::rests_on(one, issuer); });
+    return put(revocations_, id, std::move(kept));
+}
+
+bool Records::has(base::ByteView envelope) const {
+    return ids_.contains(record_id(envelope));
+}
+
+void Records::expire(base::WallTime wall) {
+    if (!has_expired(next_expiry_unix_s_, wall)) return;
+    next_expiry_unix_s_ = wire::kExpiryMax;
+    keep_if([&](const wire::SignedRecord& record) {
+        if (has_expired(record.value.expires_unix_s, wall)) return false;
+        next_expiry_unix_s_ = std::min(next_expiry_unix_s_, record.value.expires_unix_s);
+        return true;
+    });
+}
+
+void Records::keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps) {
+    const auto goes = [&](const auto& entry) {
+        if (keeps(entry.second.record)) return false;
+        forget(entry.second);
+        return true;
+    };
+    std::erase_if(peerings_, goes);
+    std::erase_if(revocations_, goes);
+    std::erase_if(removals_, goes);
+}
+
+std::vector<const KeptRecord*> Records::removals_of(const Id& node) const {
+    std::vector<const KeptRecord*> found;
+    for (auto it = removals_.lower_bound({node, 0}); it != removals_.end() && it->first.first == node; ++it)
+        found.push_back(&it->second);
+    return found;
+}
+
+const wire::SignedRecord* Records::voiding(const Id& authority, const wire::AdmissionTicket& ticket) const {
+    for (const auto& [id, kept] : revocations_)
+        if (kept.record.authority == authority && revocation_voids(revocation_in(kept), ticket)) return &kept.record;
+    for (const KeptRecord* kept : removals_of(ticket.node))
+        if (kept->record.authority == authority && removal_voids(kept->record.value, ticket)) return &kept->record;
+    return nullptr;
+}
+
+bool Records::is_revoked(const Id& authority, const Id& issuer) const {
+    return std::ranges::any_of(revocations_, [&](const auto& entry) {
+        return entry.second.record.authority == authority && revocation_in(entry.second).issuer == issuer;
+    });
+}
+
+const wire::Peering* Records::peering(std::string_view mesh) const {
+    const auto found = peerings_.find(mesh);
+    if (found == peerings_.end()) return nullptr;
+    const auto& peering = std::get<wire::Peering>(found->second.record.value.content);
+    return peering.authority ? &peering : nullptr;
+}
+
+std::vector<const KeptRecord*> Records::all() const {
+    std::vector<const KeptRecord*> records;
+    const auto append = [&](const auto& table) {
+        for (const auto& [key, kept] : table)
+            records.push_back(&kept);
+    };
+    append(revocations_);
+    append(peerings_);
+    append(removals_);
+    return records;
+}
+
+}  // namespace grapevine::admission

@@ -1,0 +1,85 @@
+#pragma once
+
+// The records that a node keeps (services/admission/wire/mesh_record.hpp): removals, revoked issuers and peerings. The
+// result does not depend on the order in which they arrive, so nodes agree once they have exchanged them.
+//
+// Rules
+//  1. A removal voids the tickets of its node that were first granted until its time. An issuer removes only nodes
+//     whose types it may grant, and never another issuer. So a stolen issuer cannot expel those who can revoke it.
+//  2. No removal replaces another. So a thief cannot shorten one, not even one of the issuer that was stolen.
+//  3. Records that rest on a revoked issuer are dropped and refused. Its own tickets are void, and so are those
+//     that rest on it, unless the revocation keeps their node as it was admitted.
+//  4. Of the peerings with one mesh, the one that was changed last stays.
+//  5. A record is dropped when it expires. A removal expires when no ticket that it voids can be valid or renewed any
+//     more, so the table follows the rate of removals and not their total.
+//
+// One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. Further ones are refused.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "services/admission/wire/admission.hpp"
+#include "services/admission/wire/mesh_record.hpp"
+
+namespace grapevine::admission {
+
+inline constexpr std::size_t kRecordsOfSignerMax = 16'384;  // As many as a mesh has members.
+inline constexpr std::size_t kPeeringsMax = 256;
+
+struct KeptRecord {
+    wire::SignedRecord record;
+    std::uint64_t id = 0;  // services/admission/wire/admission_messages.hpp
+    base::WallTime learned;
+};
+
+class Records {
+public:
+    // The caller has checked its signatures and its authority. False: it is known, outdated or expired. Errors: a
+    // limit; its signer is revoked.
+    base::Result<bool> add(wire::SignedRecord record, base::WallTime learned, base::WallTime wall);
+    [[nodiscard]] bool has(base::ByteView envelope) const;
+    void expire(base::WallTime wall);
+    // Peerings are asked first, so that `keeps` can depend on those that are left.
+    void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
+
+    // The record by which this authority's ticket is void. Null: none.
+    [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
+                                                    const wire::AdmissionTicket& ticket) const;
+    [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;
+    [[nodiscard]] std::vector<const KeptRecord*> removals_of(const base::EndpointId& node) const;
+    // Null: there is none, or it has ended.
+    [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
+    // By mesh; also those that have ended.
+    [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
+    // In an order in which another node can take them: revocations, peerings, removals.
+    [[nodiscard]] std::vector<const KeptRecord*> all() const;
+    [[nodiscard]] std::size_t size() const { return ids_.size(); }
+    // Changes whenever the records do.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+
+private:
+    using Id = base::EndpointId;
+    using RemovalKey = std::pair<Id, std::uint64_t>;  // The node, and the record's id.
+
+    template <typename Table>
+    bool put(Table& table, typename Table::key_type key, KeptRecord kept);
+    void forget(const KeptRecord& kept);
+
+    std::map<RemovalKey, KeptRecord> removals_;
+    std::map<std::uint64_t, KeptRecord> revocations_;  // By id.
+    std::map<std::string, KeptRecord, std::less<>> peerings_;
+    std::set<std::uint64_t> ids_;
+    std::map<Id, std::size_t> of_signer_;
+    std::uint64_t version_ = 0;
+    std::uint64_t next_expiry_unix_s_ = wire::kExpiryMax;
+};
+
+}  // namespace grapevine::admission

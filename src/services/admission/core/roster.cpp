@@ -1,0 +1,116 @@
+#include "services/admission/core/roster.hpp"
+
+#include <algorithm>
+
+#include "net/wire/addr_codec.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/wire/mesh_record.hpp"
+#include "services/admission/wire/strict_envelope.hpp"
+
+namespace grapevine::admission {
+
+namespace {
+
+constexpr std::uint8_t kRosterVersion = 1;
+
+void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
+    entry.ticket = ticket.envelope;
+    entry.lapses_unix_s = lapses_unix_s(ticket.value);
+    entry.is_issuer = ticket.value.is_issuers_own();
+    entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
+}
+
+// An issuer's own ticket counts for as long as it is valid, whatever dates another issuer has signed.
+bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
+    const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
+    if (is_own(ticket) != is_own(than)) return is_own(ticket);
+    const auto rank = [](const auto& one) { return std::pair(one.admitted_unix_ms(), one.signed_unix_ms); };
+    return rank(ticket) >= rank(than);
+}
+
+}  // namespace
+
+std::uint64_t lapses_unix_s(const wire::AdmissionTicket& ticket) {
+    const bool has_grace = ticket.issuance && !ticket.issuance->is_ephemeral;
+    return ticket.expires_unix_s + (has_grace ? ticket.issuance->certificate.value.grace_s : 0);
+}
+
+Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view type,
+                            const std::vector<wire::TransportAddr>& addrs, base::WallTime wall) {
+    const std::uint64_t now_s = wall.unix_ms / 1000;
+    if (members_.size() >= kRosterMax && !members_.contains(ticket.value.node))
+        members_.erase(
+            std::ranges::max_element(members_, {}, [](const auto& one) { return one.second.first_seen_unix_s; }));
+    const auto [at, is_new] = members_.try_emplace(ticket.value.node, RosterEntry{{}, {}, now_s});
+    RosterEntry& entry = at->second;
+    const std::vector<wire::TransportAddr> before = entry.addrs;
+    entry.last_seen_unix_s = now_s;
+    entry.type = type;
+    bool is_admitted_anew = is_new;
+    if (entry.ticket != ticket.envelope) {
+        const auto known = wire::read_ticket(entry.ticket);
+        if (!known || is_newer(ticket.value, known->value, wall)) {
+            set_ticket(entry, ticket);
+            is_admitted_anew = !known || (ticket.value.issuance && !entry.is_issuer &&
+                                          wire::kept_as(ticket.value) != wire::kept_as(known->value));
+        }
+    }
+    if (is_admitted_anew) entry.first_seen_unix_s = now_s;
+    if (!entry.is_issuer || !addrs.empty()) entry.addrs = entry.is_issuer ? addrs : std::vector<wire::TransportAddr>();
+    return (is_admitted_anew && !entry.is_ephemeral) || entry.addrs != before ? Change::changed : Change::refreshed;
+}
+
+Roster::Change Roster::note_gone(const base::EndpointId& node, base::WallTime wall) {
+    const auto found = members_.find(node);
+    if (found == members_.end()) return Change::none;
+    found->second.last_seen_unix_s = wall.unix_ms / 1000;
+    if (found->second.is_ephemeral) members_.erase(found);
+    return Change::refreshed;
+}
+
+Roster::Change Roster::expire(base::WallTime wall) {
+    const auto has_lapsed = [&](const auto& one) { return has_expired(one.second.lapses_unix_s, wall); };
+    return std::erase_if(members_, has_lapsed) > 0 ? Change::refreshed : Change::none;
+}
+
+const RosterEntry* Roster::find(const base::EndpointId& node) const {
+    const auto found = members_.find(node);
+    return found == members_.end() ? nullptr : &found->second;
+}
+
+base::Bytes Roster::encode() const {
+    const auto lasts = [](const auto& one) { return !one.second.is_ephemeral; };
+    wire::Writer out;
+    out.u8(kRosterVersion);
+    out.varint(static_cast<std::uint64_t>(std::ranges::count_if(members_, lasts)));
+    for (const auto& [id, entry] : members_) {
+        if (entry.is_ephemeral) continue;
+        out.text(entry.type);
+        out.bytes(entry.ticket);
+        out.varint(entry.first_seen_unix_s);
+        out.varint(entry.last_seen_unix_s);
+        wire::write(out, wire::normal_addrs(entry.addrs, wire::kDigestAddrsMax));
+    }
+    return out.take();
+}
+
+base::Result<Roster> Roster::decode(base::ByteView bytes) {
+    wire::Reader in("members", bytes);
+    if (in.u8("version") != kRosterVersion) in.fail("version", "is unknown");
+    Roster roster;
+    for (std::size_t left = in.count("members", kRosterMax); left > 0 && in.ok(); --left) {
+        const std::string type = wire::read_checked_name(in, "type");
+        const auto ticket = wire::read_ticket(in.bytes("ticket", wire::kAdmissionTicketMax));
+        RosterEntry entry{
+            type, {}, in.u64("first seen"), in.u64("last seen"), wire::read_transport_addrs(in, wire::kDigestAddrsMax)};
+        if (!ticket) {
+            in.fail("ticket", ticket.error().message);
+            break;
+        }
+        set_ticket(entry, *ticket);
+        roster.members_[ticket->value.node] = std::move(entry);
+    }
+    return in.finish(std::move(roster));
+}
+
+}  // namespace grapevine::admission

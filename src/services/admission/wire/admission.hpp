@@ -1,0 +1,118 @@
+#pragma once
+
+// An *admission ticket* lets a node be a member of a closed mesh, or a visitor. The mesh's authority signs it, or an
+// issuer (issuer_certificate.hpp). A record revokes it (mesh_record.hpp).
+//
+// The envelope is that of envelope.hpp, under "grapevine admission ticket 1". Body, in postcard: version u8 · mesh ·
+// node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · Option
+// of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors).
+//
+// Rules
+//  1. The encoding is canonical: shortest varints, strictly ascending types and grants, and no trailing bytes. An
+//     unknown field might restrict a ticket, so it must not be ignored. A new field needs a new version.
+//  2. Every ticket expires, so a lost key does not open a mesh for ever, and a removal can be forgotten.
+//  3. A member's ticket names at most kTicketTypesMax node types, or none for any type. A visitor has no type.
+//  4. If an issuer has signed it, the envelope names the issuer, and Signed::authority is that of the certificate. A
+//     ticket that exceeds its certificate is malformed.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ed25519.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/wire/digest.hpp"
+#include "services/admission/wire/issuer_certificate.hpp"
+#include "services/admission/wire/rights.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::uint8_t kAdmissionVersion = 1;
+inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
+// The longest life of a ticket that the authority signs itself. A removal lasts as long, because no member may have
+// seen such a ticket. Our own choice.
+inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;
+
+enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
+std::string_view name(AdmissionUse use);
+
+// What an issuer adds to a ticket. A renewal keeps all but the certificate and the sponsors.
+struct Issuance {
+    SignedCertificate certificate;
+    std::uint64_t admitted_unix_ms = 0;
+    std::uint64_t invitation = 0;  // The first eight bytes of its key. 0: the node is an issuer.
+    bool is_ephemeral = false;     // It has no grace.
+    Sponsors sponsors{};
+    friend bool operator==(const Issuance&, const Issuance&) = default;
+};
+
+struct AdmissionTicket {
+    std::string mesh;
+    base::EndpointId node;
+    AdmissionUse use = AdmissionUse::member;
+    std::vector<std::string> types;  // Sorted, without duplicates. Empty: any; always so for a visitor.
+    std::uint64_t expires_unix_s = 0;
+    std::uint64_t signed_unix_ms = 0;
+    std::vector<TopicGrant> topics{};    // At most kPatternsMax.
+    std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
+    [[nodiscard]] Rights rights() const { return {types, topics}; }
+    // Orders the decisions about a node. A renewal does not change it.
+    [[nodiscard]] std::uint64_t admitted_unix_ms() const {
+        return issuance ? issuance->admitted_unix_ms : signed_unix_ms;
+    }
+    // Null: none has signed it.
+    [[nodiscard]] const base::EndpointId* issuer() const {
+        return issuance ? &issuance->certificate.value.issuer : nullptr;
+    }
+    [[nodiscard]] bool is_issuers_own() const { return issuance && *issuer() == node; }
+    friend bool operator==(const AdmissionTicket&, const AdmissionTicket&) = default;
+};
+
+using SignedTicket = Signed<AdmissionTicket>;
+
+// Checks times, limits and names. The error names the field and the rule, without saying of what it is a field.
+base::Status check(const AdmissionTicket& ticket);
+
+// The value must pass check() (our own bug otherwise). `key` is the ticket's issuer, or else the authority.
+SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket);
+
+enum class AdmissionFault : std::uint8_t {
+    malformed,
+    oversized,
+    unknown_version,
+    unknown_kind,
+    bad_name,
+    bad_signature,
+};
+inline constexpr std::size_t kAdmissionFaults = 6;
+std::string_view name(AdmissionFault fault);
+
+// Why an envelope is refused, for counting by cause.
+struct AdmissionError {
+    AdmissionFault fault = AdmissionFault::malformed;
+    std::string message;
+};
+
+// Size, form, version, names and rules, all but the signature: for checks that are cheaper than that. Nothing here is
+// to be believed before signature_holds().
+tl::expected<SignedTicket, AdmissionError> read_ticket(base::ByteView envelope);
+
+// Whether Signed::authority signed it, itself or through an issuer; which authority counts is for the caller to say. A
+// signature that `memo` knows is not verified again; one that holds is added.
+[[nodiscard]] bool signature_holds(const SignedTicket& ticket, base::VerificationMemo* memo = nullptr);
+
+// Both steps.
+tl::expected<SignedTicket, AdmissionError> open_ticket(base::ByteView envelope, base::VerificationMemo* memo = nullptr);
+
+// As text, for files and command lines: "admit" and the envelope in base32. The prefix is exact, the rest
+// may have any case, and white space around it is ignored. Parsing opens, too: a text with a changed letter is refused.
+std::string admission_text(const SignedTicket& ticket);
+base::Result<SignedTicket> parse_admission_text(std::string_view text);
+
+}  // namespace grapevine::wire

@@ -1,0 +1,84 @@
+#pragma once
+
+// What the nodes of a closed mesh tell each other about tickets and records. One message is the payload of an
+// AdmissionFrame (mesh.hpp), or the detail of a Refused. In postcard: the alternative's number u8, then its fields in
+// their order. Bytes after the known fields are ignored.
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "kernel/wire/mesh.hpp"
+#include "net/wire/addr.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::size_t kIssuerHintsMax = 3;
+inline constexpr std::size_t kKnownRecordsMax = 7000;
+inline constexpr std::size_t kPageRecordsMax = 256;
+
+// A member asks an issuer for a new ticket. TicketAnswer follows.
+struct RenewTicket {
+    base::Bytes ticket;
+    friend bool operator==(const RenewTicket&, const RenewTicket&) = default;
+};
+
+// `failed` is also what the verdicts of later releases read as.
+enum class Verdict : std::uint8_t {
+    granted,     // `evidence` is the ticket.
+    ask_issuer,  // The ticket has expired, and this node is no issuer that can renew it.
+    removed,     // `evidence` is the record, if a record says so.
+    lapsed,      // The ticket's grace is over.
+    unknown,     // This node has not made that invitation, or has lost it.
+    used_up,
+    expired,
+    withdrawn,
+    failed,  // The issuer's own problem, which `text` names.
+};
+struct TicketAnswer {
+    Verdict verdict = Verdict::failed;
+    std::string text{};  // Printable ASCII, at most 256 characters.
+    base::Bytes evidence{};
+    std::vector<EndpointAddr> issuers{};  // That the sender knows; at most kIssuerHintsMax.
+    friend bool operator==(const TicketAnswer&, const TicketAnswer&) = default;
+};
+
+// A visitor's renewed ticket, so that its session outlasts the one in its hello. Nothing answers it.
+struct ShowTicket {
+    base::Bytes ticket;
+    friend bool operator==(const ShowTicket&, const ShowTicket&) = default;
+};
+
+// The sender has records. If the receiver's fingerprint is another one, it answers KnownRecords, and gets pages of the
+// rest. A record's id is the first eight bytes of the BLAKE3 hash of its envelope, and a fingerprint the sum of ids.
+struct OfferRecords {
+    std::string mesh;  // Only what that mesh has decided about its own members. Empty: all records.
+    std::uint64_t fingerprint = 0;
+    friend bool operator==(const OfferRecords&, const OfferRecords&) = default;
+};
+struct KnownRecords {
+    std::vector<std::uint64_t> ids;  // At most kKnownRecordsMax, of eight bytes each, big-endian.
+    friend bool operator==(const KnownRecords&, const KnownRecords&) = default;
+};
+struct RecordPage {
+    std::vector<base::Bytes> envelopes;  // At most kPageRecordsMax.
+    friend bool operator==(const RecordPage&, const RecordPage&) = default;
+};
+
+using AdmissionMessage = std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage>;
+
+// A caller keeps to the limits above; the text of an answer is cut and escaped.
+base::Bytes encode_admission_message(const AdmissionMessage& message);
+base::Result<AdmissionMessage> decode_admission_message(base::ByteView payload);
+
+// Whether the payload's first byte says that it is one of these.
+template <typename... Messages>
+[[nodiscard]] bool is_admission_message(base::ByteView payload) {
+    return !payload.empty() && ((payload.front() == AdmissionMessage(Messages{}).index()) || ...);
+}
+
+}  // namespace grapevine::wire

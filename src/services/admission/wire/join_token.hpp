@@ -1,0 +1,85 @@
+#pragma once
+
+// A *join token* lets a node ask an issuer for its first admission ticket. It consists of a secret and an *invitation*,
+// which the issuer has signed.
+//
+// The secret never leaves the joining node. It is the seed of a key pair, whose public half is in the invitation. The
+// node signs an *application* with it, which names its own id. So whoever sees an application, such as a false issuer
+// or a relay, can neither recover the secret nor apply for another node. An issuer stores no secret either.
+//
+// Both are envelopes of strict_envelope.hpp. Bodies, in postcard:
+//
+//   invitation    "grapevine invitation 1"    version u8 · mesh · type · authority (32 bytes) · expiry u64 · addresses
+//   ·
+//                                             public key (32 bytes)
+//   application   "grapevine application 1"   version u8 · node (32 bytes) · ephemeral bool · invitation (bytes)
+//
+// A token is "gvinvite" and, in base32: its size in bytes and that size inverted (u16 each, big-endian), the secret,
+// the issuer's id, its signature, and the invitation's body without the public key. The size tells a token that is cut
+// short from one that is mistyped, and the signature serves as the checksum.
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/verification_memo.hpp"
+#include "net/wire/addr.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::string_view kJoinTokenPrefix = "gvinvite";
+inline constexpr std::uint8_t kInvitationKind = 0x14;  // Of an envelope.
+inline constexpr std::uint8_t kApplicationKind = 0x15;
+inline constexpr std::size_t kInvitationMax = 588;  // Bytes. An application then fits where a ticket does.
+
+using JoinSecret = std::array<std::uint8_t, 16>;  // Random: 128 bits, the strength of Ed25519.
+base::SecretKey invitation_key(const JoinSecret& secret);
+
+struct Invitation {
+    std::string mesh;
+    std::string type;
+    base::EndpointId authority;
+    std::uint64_t expires_unix_s = 0;
+    std::vector<TransportAddr> addrs;  // Of the issuer.
+    base::EndpointId key;              // Of invitation_key(). It also names the invitation.
+    friend bool operator==(const Invitation&, const Invitation&) = default;
+};
+struct SignedInvitation {
+    base::EndpointId issuer;
+    Invitation value;
+    base::Bytes envelope;
+    friend bool operator==(const SignedInvitation&, const SignedInvitation&) = default;
+};
+// Addresses that do not fit are left out, the last ones first. Errors: a name that is none; no address is left.
+base::Result<SignedInvitation> sign_invitation(const base::SecretKey& issuer, Invitation invitation);
+
+struct JoinToken {
+    JoinSecret secret{};
+    SignedInvitation invitation;
+};
+enum class TokenFault : std::uint8_t { cut_short, mistyped };
+struct TokenError {
+    TokenFault fault = TokenFault::mistyped;
+    std::string message;  // It never quotes the token.
+};
+std::string token_text(const JoinToken& token);
+// White space around it is ignored. Checks the issuer's signature.
+tl::expected<JoinToken, TokenError> parse_token(std::string_view text);
+
+enum class Lifetime : std::uint8_t { lasting, ephemeral };
+struct Application {
+    base::EndpointId node;
+    Lifetime lifetime = Lifetime::lasting;
+    SignedInvitation invitation;
+};
+base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, Lifetime lifetime);
+// Checks all but the signatures.
+base::Result<Application> read_application(base::ByteView envelope);
+// Whether the issuer has signed the invitation, and the holder of its secret the application, read from `envelope`.
+[[nodiscard]] bool signature_holds(const Application& application, base::ByteView envelope,
+                                   base::VerificationMemo* memo = nullptr);
+
+}  // namespace grapevine::wire

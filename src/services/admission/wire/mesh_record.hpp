@@ -1,0 +1,105 @@
+#pragma once
+
+// A *record* is a decision about a closed mesh that all its members keep until it expires. The authority signs it, or
+// an issuer. Each record stands alone, so several issuers need not agree on an order
+// (services/admission/core/records.hpp).
+//
+// The envelope is that of strict_envelope.hpp, under "grapevine mesh record 1". Body, in postcard: version u8 · mesh ·
+// expiry u64 · Option of the signer's certificate (bytes) · the alternative's number u8 · its fields in their order ·
+// sponsors.
+//
+// Rules
+//  1. Only the authority revokes an issuer.
+//  2. An issuer's record expires by record_expiry_max(), and a removal kHandSignedLifeMaxS later. After that, an
+//     expired certificate gives no power.
+//  3. Only an issuer that may grant every type signs a peering, and only for topics that it may grant.
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "net/wire/addr.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::uint8_t kMeshRecordKind = 0x13;  // Of an envelope, and so of a message on the mesh's topic.
+inline constexpr std::size_t kMeshRecordMax = 4057;    // Bytes: one gossip message.
+inline constexpr std::size_t kKeptNodesMax = 75;       // Of one IssuerRevocation.
+inline constexpr std::size_t kPeeringGatewaysMax = 3;
+// By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
+inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
+
+// Voids the tickets of a node that was admitted until then, also those that are renewed later.
+struct Removal {
+    base::EndpointId node;
+    std::uint64_t admitted_until_unix_ms = 0;
+    bool is_replacement = false;  // The node stays, with a later ticket.
+    friend bool operator==(const Removal&, const Removal&) = default;
+};
+
+// A node as it was admitted. Renewing its ticket does not change this; other rights, or a new admission, do.
+struct KeptNode {
+    base::EndpointId node;
+    std::array<std::uint8_t, 16> admission{};  // BLAKE3 of its rights, time of admission and lifetime.
+    friend auto operator<=>(const KeptNode&, const KeptNode&) = default;
+};
+[[nodiscard]] KeptNode kept_as(const AdmissionTicket& ticket);
+
+// Voids an issuer's records, its own tickets, and the tickets that rest on its word. A thief can sign any date, so the
+// nodes that stay are named. One record covers the nodes from `first` to `last`, both included.
+struct IssuerRevocation {
+    base::EndpointId issuer;
+    std::uint64_t expiry_max_unix_s = 0;  // A ticket that it has signed to last longer is void, also of a kept node.
+    base::EndpointId first, last;
+    std::vector<KeptNode> kept;  // Ascending.
+    friend bool operator==(const IssuerRevocation&, const IssuerRevocation&) = default;
+};
+
+// Names the authority of another closed mesh, and says which of its members may visit.
+struct Peering {
+    std::string mesh;
+    std::uint64_t changed_unix_ms = 0;          // The later one wins.
+    std::optional<base::EndpointId> authority;  // Absent: the peering has ended.
+    Rights visitors;
+    std::vector<EndpointAddr> gateways;  // Of that mesh.
+    friend bool operator==(const Peering&, const Peering&) = default;
+};
+
+struct MeshRecord {
+    std::string mesh;
+    std::uint64_t expires_unix_s = 0;
+    std::optional<SignedCertificate> certificate;  // Absent: the authority signs.
+    std::variant<Removal, IssuerRevocation, Peering> content;
+    Sponsors sponsors{};
+    friend bool operator==(const MeshRecord&, const MeshRecord&) = default;
+};
+using SignedRecord = Signed<MeshRecord>;
+
+// A removal outlasts the last ticket that the issuer can sign, and its grace.
+[[nodiscard]] std::uint64_t record_expiry_max(const IssuerCertificate& certificate);
+[[nodiscard]] const base::EndpointId& signer_of(const SignedRecord& record);
+// Whether the issuer has signed or sponsored it.
+[[nodiscard]] bool rests_on(const SignedRecord& record, const base::EndpointId& issuer);
+[[nodiscard]] bool rests_on(const AdmissionTicket& ticket, const base::EndpointId& issuer);
+
+// `key` is the certificate's issuer, or else the authority. Errors name the field and the rule.
+base::Result<SignedRecord> sign_record(const base::SecretKey& key, MeshRecord record);
+// Checks all but the signatures.
+base::Result<SignedRecord> read_record(base::ByteView envelope);
+// Its own, and that of its certificate.
+[[nodiscard]] bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo = nullptr);
+
+// As text: "record" and the envelope in base32. Parsing checks the signatures.
+std::string record_text(const SignedRecord& record);
+base::Result<SignedRecord> parse_record_text(std::string_view text);
+
+class Writer;
+// An id and at most kDigestAddrsMax addresses each.
+void write(Writer& out, const std::vector<EndpointAddr>& nodes);
+std::vector<EndpointAddr> read_endpoint_addrs(Reader& in, std::string_view field, std::size_t limit);
+
+}  // namespace grapevine::wire

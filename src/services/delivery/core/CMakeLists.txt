@@ -1,0 +1,1 @@
+grapevine_layer(delivery DEPENDS delivery_wire telemetry)

@@ -1,0 +1,1 @@
+grapevine_layer(services_fabric DEPENDS services_common)

@@ -1,0 +1,1 @@
+grapevine_layer(fabric DEPENDS fabric_wire telemetry)

@@ -1,0 +1,319 @@
+#include "services/fabric/lookup/lookup.hpp"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "base/overloaded.hpp"
+#include "kernel/wire/names.hpp"
+#include "kernel/wire/resolve.hpp"
+
+namespace grapevine::services {
+
+using base::Overloaded;
+
+namespace {
+
+// Else four of five packets on an idle backbone would be announcements. Less than gateways wait for each other.
+constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
+
+// A gateway tells of all members. Other nodes only need to know the gateways, and where they are.
+bool changes_fabric(const directory::Effect& effect, const directory::Directory& directory) {
+    const auto counts = [&](const base::EndpointId& id) {
+        const directory::Entry* entry = directory.find(id);
+        return directory.config().type == node::kGatewayType ||
+               (entry != nullptr && entry->digest().type == node::kGatewayType);
+    };
+    // The own entry changes without an EntryUpdated.
+    if (std::holds_alternative<directory::BroadcastSignedMessage>(effect)) return counts(directory.self());
+    if (const auto* added = std::get_if<directory::EntryAdded>(&effect)) return counts(added->id);
+    if (const auto* updated = std::get_if<directory::EntryUpdated>(&effect))
+        return updated->change == directory::Change::changed ? counts(updated->id)
+                                                             : updated->change == directory::Change::restarted;
+    return std::holds_alternative<directory::EntryRemoved>(effect);
+}
+
+}  // namespace
+
+Lookup::Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, DeliverySpans& spans,
+               std::function<void(FabricReport)> report)
+    : kernel_(context.kernel),
+      work_(context.work),
+      config_(context.config),
+      directory_(context.directory),
+      overlay_(overlay),
+      credentials_(credentials),
+      spans_(spans),
+      report_(std::move(report)),
+      fabric_(config_, directory_, credentials, context.key, context.rng, context.ledger),
+      backbone_wants_(work_, [this](auto& effects) { carry_out(effects); }),
+      resolver_wants_(work_, [this](auto& effects) { carry_out(effects); }) {
+    overlay.reserve_topic({fabric_.topic(), "backbone", kBackboneDispatchMax}, *this);
+    credentials.on_change([this] {
+        if (fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_))
+            fabric_.resolver().forget_all();
+        refresh();
+    });
+}
+
+void Lookup::on_start() {
+    for (const paths::KnownPeer& gateway : config_.known.gateways)
+        kernel_.learn_address(gateway.addr, paths::AddressSource::remembered);
+    fabric_.restore(config_.known.gateways, kernel_.now());
+    fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_);
+    refresh();  // A gateway is on the backbone also while it is alone in its mesh.
+}
+
+void Lookup::refresh() {
+    if (!kernel_.has_left()) fabric_.refresh(kernel_.now(), backbone_wants_);
+}
+
+void Lookup::on_directory_changed(const directory::Effects& changes) {
+    if (std::ranges::any_of(changes, [&](const auto& change) { return changes_fabric(change, directory_); })) refresh();
+}
+
+void Lookup::on_deadline(base::Now now, node::Work&) {
+    fabric_.backbone().on_deadline(now, backbone_wants_);
+    fabric_.resolver().on_deadline(now, resolver_wants_);
+    std::vector<paths::TryRemembered> tries;
+    fabric_.try_remembered(now, tries);
+    for (const auto& attempt : tries)
+        overlay_.join_via(fabric_.topic(), attempt.peer, paths::AddressSource::remembered);
+}
+
+// The seeds of the fabric are tried for ever. Of the others, which come and go, each is tried once; those of other
+// meshes again when nobody is left.
+void Lookup::join_backbone(const std::vector<wire::EndpointAddr>& peers) {
+    const base::TopicId& topic = fabric_.topic();
+    const bool enters = overlay_.gossip().find(topic) == nullptr;
+    if (enters) (void)overlay_.enter_topic(topic, config_.fabric_seeds);
+    const auto& seeds = config_.fabric_seeds;
+    for (const auto& peer : peers) {
+        const auto same = [&](const wire::EndpointAddr& seed) { return seed.id == peer.id; };
+        // A seed that comes again is one that nobody names: neighbours alone do not make it part of the fabric.
+        if (!enters || std::none_of(seeds.begin(), seeds.end(), same))
+            overlay_.join_via(topic, peer, paths::AddressSource::ticket);
+    }
+}
+
+void Lookup::carry_out(fabric::Effects& effects) {
+    for (const auto& effect : effects)
+        std::visit(Overloaded{
+                       [&](const fabric::Broadcast& e) { overlay_.broadcast_on(fabric_.topic(), e.envelope); },
+                       [&](const fabric::Remind& e) {
+                           overlay_.send_whole(e.neighbor, fabric_.topic(), e.envelope, wire::ScopeKind::neighbors);
+                       },
+                       [&](const fabric::JoinBackbone& e) { join_backbone(e.peers); },
+                       [&](const fabric::LeaveBackbone& e) {
+                           fabric_.set_connectivity(paths::Connectivity::isolated, kernel_.now());
+                           overlay_.exit_topic(e.topic);
+                       },
+                       [&](const fabric::MeshAppeared& e) {
+                           fabric_.remember_gateways(e.mesh, kernel_.now());
+                           report_(e);
+                       },
+                       [&](const fabric::MeshChanged& e) { fabric_.remember_gateways(e.mesh, kernel_.now()); },
+                       [&](const fabric::MeshGone& e) { report_(e); },
+                       [&](const fabric::OwnMeshElsewhere& e) {
+                           for (const auto& gateway : e.gateways)
+                               if (directory_.find(gateway.id) == nullptr)
+                                   overlay_.join_via(overlay_.mesh_topic(), gateway, paths::AddressSource::ticket);
+                       },
+                       [](const fabric::Refused&) {},  // Counted by the backbone.
+                   },
+                   effect);
+    for (const auto& listener : listeners_)
+        listener(effects);
+}
+
+directory::ValidationResult Lookup::validate_gossip(base::ByteView content) {
+    using enum directory::ValidationResult;
+    const fabric::Validity validity = fabric_.backbone().validate(content);
+    return validity == fabric::Validity::verified ? good : validity == fabric::Validity::false_ ? junk : doubtful;
+}
+
+void Lookup::on_gossip(const broadcast::Deliver& message) {
+    fabric_.backbone().on_summary(message.from, message.content, kernel_.now(), backbone_wants_);
+}
+
+void Lookup::on_topic_neighbor(const base::EndpointId& peer, node::NeighborChange change) {
+    const node::Topic* topic = overlay_.gossip().find(fabric_.topic());
+    const bool alone = topic == nullptr || topic->membership().active().empty();
+    fabric_.set_connectivity(alone ? paths::Connectivity::isolated : paths::Connectivity::connected, kernel_.now());
+    if (change == node::NeighborChange::up) fabric_.backbone().on_neighbor_up(peer, kernel_.now(), backbone_wants_);
+}
+
+fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const fabric::QueryId query = next_query();
+    if (const auto id = base::EndpointId::parse(name)) {
+        report_(fabric::Done{query, fabric_.find(*id, now)});
+        return query;
+    }
+    spans_.asked(query, name, now);
+    fabric_.resolver().ask(query, name, deadline, now, resolver_wants_);
+    return query;
+}
+
+void Lookup::find(std::string_view name, Traced traced, OnDone done) {
+    const fabric::QueryId query = next_query();
+    waiting_[query] = std::move(done);
+    if (traced == Traced::yes) spans_.asked(query, name, kernel_.now());
+    fabric_.resolver().ask(query, name, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_);
+}
+
+bool Lookup::find_again(const base::EndpointId& peer, OnDone done) {
+    const fabric::QueryId query = next_query();
+    if (kernel_.has_left() ||
+        !fabric_.resolver().ask_again(query, peer, kernel_.now() + kLookupMax, kernel_.now(), resolver_wants_))
+        return false;
+    waiting_[query] = std::move(done);
+    return true;
+}
+
+void Lookup::carry_out(fabric::ResolverEffects& effects) {
+    for (auto& effect : effects)
+        std::visit(Overloaded{
+                       [&](fabric::SendQuery& e) { send(e); },
+                       [&](const fabric::DropQuery& e) { drop(e.id); },
+                       [&](fabric::Answer& e) {
+                           spans_.query_answered(e.ref, e.resolved);
+                           theirs_.erase(node::ExchangeId{e.ref.value});
+                           work_.tell(node::SendFrame{node::ExchangeId{e.ref.value}, std::move(e.resolved)});
+                       },
+                       [&](fabric::Done& e) { on_done(e); },
+                       [&](fabric::Lied& e) { report_(std::move(e)); },
+                   },
+                   effect);
+}
+
+// It is repeated if its session is lost, which may have been with the peer's previous incarnation.
+void Lookup::send(fabric::SendQuery& query) {
+    kernel_.learn_address(query.to, paths::AddressSource::directory);
+    const auto name = wire::split_name(query.name);
+    if (name && directory_.find(query.to.id) == nullptr)  // Else it is a gateway of ours.
+        credentials_.learn_mesh(query.to.id, name->mesh);
+    const node::ExchangeId exchange = work_.next_exchange();
+    ours_[exchange] = query.id;
+    by_try_[query.id] = exchange;
+    const wire::Resolve resolve{query.name, query.hops, spans_.asking(query.name)};
+    work_.tell(node::BeginExchange{exchange, query.to.id, resolve, node::Last::yes, node::SessionChoice::dial_again});
+}
+
+void Lookup::drop(fabric::TryId query) {
+    const auto asked = by_try_.extract(query);
+    if (asked.empty()) return;
+    ours_.erase(asked.mapped());
+    work_.tell(node::EndExchange{asked.mapped(), node::EndCause::given_up});
+}
+
+std::optional<node::Terms> Lookup::terms(const wire::MeshFrame& frame) const {
+    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{node::FrameClass::lookup};
+    return std::holds_alternative<wire::Resolved>(frame) ? std::optional(node::Terms{}) : std::nullopt;
+}
+
+void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                      node::Work& work) {
+    if (const auto* query = std::get_if<wire::Resolve>(&frame)) {
+        if (!theirs_.insert(exchange).second)
+            return work.tell(
+                node::EndExchange{exchange, node::EndCause::violated, "a query on a stream that is in use"});
+        ++served_;
+        const fabric::AskRef ref{exchange.value};
+        spans_.query_came(from.id, ref, *query, now);
+        return fabric_.resolver().on_query(from.id, ref, query->name, query->hops, now, resolver_wants_);
+    }
+    const auto asked = ours_.extract(exchange);
+    if (asked.empty())
+        return work.tell(node::EndExchange{exchange, node::EndCause::violated, "an answer that nobody asked for"});
+    by_try_.erase(asked.mapped());
+    fabric_.resolver().on_answer(asked.mapped(), std::get<wire::Resolved>(frame), now, resolver_wants_);
+}
+
+void Lookup::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view,
+                              base::TimePoint now, node::Work&) {
+    if (theirs_.erase(exchange) > 0) {
+        const fabric::AskRef ref{exchange.value};
+        spans_.asker_gone(ref);
+        return fabric_.resolver().on_asker_gone(peer, ref, now, resolver_wants_);
+    }
+    const auto asked = ours_.extract(exchange);
+    if (asked.empty()) return;
+    by_try_.erase(asked.mapped());
+    fabric_.resolver().on_failed(asked.mapped(), now, resolver_wants_);
+}
+
+void Lookup::on_refused(const base::EndpointId& peer, const wire::Refused&) {
+    if (directory_.find(peer) == nullptr) fabric_.resolver().on_refused(peer);
+}
+
+void Lookup::on_done(fabric::Done& done) {
+    spans_.done(done);
+    for (const auto& found : done.outcome.candidates) {
+        if (found.id == directory_.self()) continue;
+        kernel_.learn_address({found.id, found.digest.addrs}, paths::AddressSource::directory);
+        credentials_.learn_mesh(found.id, found.digest.mesh);
+    }
+    const auto waiting = waiting_.extract(done.query);
+    waiting.empty() ? report_(std::move(done)) : waiting.mapped()(done.outcome);
+}
+
+std::vector<node::KnownRelay> Lookup::relays_of_others() const {
+    if (config_.type != node::kGatewayType) return {};
+    node::RelayCensus census;
+    std::set<base::EndpointId> barred;
+    for (const auto& [name, mesh] : fabric_.backbone().table().meshes()) {
+        if (name == config_.mesh) continue;
+        const bool is_barred =
+            mesh.authority && !credentials_.authority_of_visit(name) && credentials_.peering(name) == nullptr;
+        for (const auto& [id, speaker] : mesh.speakers)
+            for (const wire::EndpointAddr& gateway : speaker.summary.gateways) {
+                census.add(gateway.id, gateway.addrs, node::RelayCensus::Role::gateway);
+                if (is_barred) barred.insert(gateway.id);
+            }
+    }
+    std::vector<node::KnownRelay> relays = census.relays();
+    std::erase_if(relays,
+                  [&](const node::KnownRelay& relay) { return relay.server && barred.contains(*relay.server); });
+    return relays;
+}
+
+std::vector<paths::SeedProgress> Lookup::missed_seeds() const {
+    const auto is_member = [&](const base::EndpointId& id) { return directory_.find(id) != nullptr; };
+    const node::Topic* topic = overlay_.gossip().find(fabric_.topic());
+    if (topic == nullptr || !std::ranges::all_of(topic->membership().active(), is_member)) return {};
+    std::vector<paths::SeedProgress> missed = overlay_.seeds_of(fabric_.topic());
+    std::erase_if(missed, [&](const auto& seed) { return !seed.missed_since || is_member(seed.addr.id); });
+    return missed;
+}
+
+// Causes that never came up are left out: they are many.
+void Lookup::add_counters(std::vector<node::NamedCounter>& counters) const {
+    counters.push_back({"mesh.queries_served", served_});
+    const auto& backbone = fabric_.backbone().counters();
+    const auto resolver = fabric_.resolver().counters();
+    const auto unless_zero = [&](std::string name, std::uint64_t value) {
+        if (value > 0) counters.push_back({std::move(name), value});
+    };
+    for (std::size_t i = 0; i < resolver.outcomes.size(); ++i)
+        unless_zero("fabric.ended." + std::string(fabric::name(static_cast<fabric::LookupStatus>(i))),
+                    resolver.outcomes[i]);
+    for (std::size_t i = 0; i < fabric::kRefusals; ++i)
+        unless_zero("fabric.refused." + std::string(fabric::name(static_cast<fabric::Refusal>(i))),
+                    backbone.refused[i]);
+    for (std::size_t i = 0; i < fabric::kLies; ++i)
+        unless_zero("fabric.refused.lie_" + std::string(fabric::name(static_cast<fabric::Lie>(i))), resolver.lies[i]);
+    node::append(counters, "fabric.",
+                 {{"meshes", fabric_.backbone().table().meshes().size()},
+                  {"said", std::accumulate(backbone.said.begin(), backbone.said.end(), std::uint64_t{0})},
+                  {"accepted", backbone.accepted},
+                  {"sent", resolver.sent},
+                  {"cache_hits", resolver.cache_hits},
+                  {"stale_answers", resolver.stale},
+                  {"served", resolver.served},
+                  {"in_flight", fabric_.resolver().in_flight()},
+                  {"busy", resolver.busy_rate + resolver.busy_flights + resolver.busy_waiters},
+                  {"unanswered", resolver.failed + resolver.overdue}});
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,102 @@
+#pragma once
+
+// The lookup service: finds the nodes of other meshes by name. On gateways it also takes part in the fabric's backbone,
+// and answers the lookups of others. It connects the two cores of mesh_fabric.hpp to the kernel: the backbone to its
+// gossip topic, and the resolver to the frames Resolve and Resolved.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <variant>
+#include <vector>
+
+#include "kernel/node/kernel.hpp"
+#include "kernel/node/known_relays.hpp"
+#include "services/common/credentials.hpp"
+#include "services/common/delivery_spans.hpp"
+#include "services/common/lookups.hpp"
+#include "services/fabric/lookup/lookup_events.hpp"
+#include "services/fabric/lookup/mesh_fabric.hpp"
+
+namespace grapevine::services {
+
+class Lookup final : public node::Service, public Lookups {
+public:
+    Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, DeliverySpans& spans,
+           std::function<void(FabricReport)> report);
+
+    // Looks for "mesh.type" or "mesh.type.digits" of any mesh, or an id of the own one. One fabric::Done is reported,
+    // by the deadline.
+    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
+
+    void find(std::string_view name, Traced traced, OnDone done) override;
+    // As find(), past all caches, for a peer that does not answer where it was found. False: it was not found lately.
+    bool find_again(const base::EndpointId& peer, OnDone done);
+    void forget(const base::EndpointId& peer) override { fabric_.resolver().forget(peer); }
+    [[nodiscard]] const fabric::Backbone& backbone() const override { return fabric_.backbone(); }
+    void on_backbone_change(std::function<void(const fabric::Effects&)> listener) override {
+        listeners_.push_back(std::move(listener));
+    }
+
+    // Other meshes, and what was found out of their members.
+    [[nodiscard]] std::vector<fabric::MeshRow> meshes(base::TimePoint now) const { return backbone().snapshot(now); }
+    [[nodiscard]] std::vector<fabric::CacheRow> cache(base::TimePoint now) const {
+        return fabric_.resolver().cache(now);
+    }
+    // To look for after a restart.
+    [[nodiscard]] std::vector<paths::KnownPeer> known_gateways(base::TimePoint now) const {
+        return fabric_.known_gateways(now);
+    }
+    // Of a gateway: the relays of the gateways of other meshes, without those of closed meshes that it may not visit.
+    [[nodiscard]] std::vector<node::KnownRelay> relays_of_others() const;
+    // Of a gateway on duty that has no neighbour of another mesh: the seeds of the fabric that do not answer.
+    [[nodiscard]] std::vector<paths::SeedProgress> missed_seeds() const;
+
+private:
+    void on_start() override;
+    void on_deadline(base::Now now, node::Work& work) override;
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return fabric_.next_deadline(); }
+    void on_leave() override { fabric_.resolver().end_all(kernel_.now(), resolver_wants_); }
+    void add_counters(std::vector<node::NamedCounter>& counters) const override;
+    void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
+    [[nodiscard]] directory::ValidationResult validate_gossip(base::ByteView content) override;
+    [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
+    void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
+                  node::Work& work) override;
+    void on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
+                          base::TimePoint now, node::Work& work) override;
+    void on_directory_changed(const directory::Effects& changes) override;
+    void on_gossip(const broadcast::Deliver& message) override;
+    void on_topic_neighbor(const base::EndpointId& peer, node::NeighborChange change) override;
+
+    [[nodiscard]] fabric::QueryId next_query() { return fabric::QueryId{++last_query_}; }
+    void refresh();
+    void join_backbone(const std::vector<wire::EndpointAddr>& peers);
+    void carry_out(fabric::Effects& effects);
+    void carry_out(fabric::ResolverEffects& effects);
+    void send(fabric::SendQuery& query);
+    void drop(fabric::TryId query);
+    void on_done(fabric::Done& done);
+
+    node::Kernel& kernel_;
+    node::Work& work_;
+    const node::MeshConfig& config_;
+    const directory::Directory& directory_;
+    node::Overlay& overlay_;
+    Credentials& credentials_;
+    DeliverySpans& spans_;
+    std::function<void(FabricReport)> report_;
+    MeshFabric fabric_;
+    node::Outputs<fabric::Effects> backbone_wants_;
+    node::Outputs<fabric::ResolverEffects> resolver_wants_;
+    std::vector<std::function<void(const fabric::Effects&)>> listeners_;
+    std::map<fabric::QueryId, OnDone> waiting_;  // The resolver limits its open lookups.
+    std::map<node::ExchangeId, fabric::TryId> ours_;
+    std::map<fabric::TryId, node::ExchangeId> by_try_;
+    std::set<node::ExchangeId> theirs_;  // Without an answer.
+    std::uint64_t last_query_ = 0;
+    std::uint64_t served_ = 0;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,111 @@
+#pragma once
+
+// A mirror of another mesh's directory, fed by one of its gateways at a time. It is a directory::Directory without an
+// entry of its own.
+//
+// Rules
+//  1. Signed messages are validated as in the own mesh, including admission. So a gateway can withhold but not forge,
+//     and a death needs the signed accusations.
+//  2. An entry's age is what the gateway reported, plus our monotonic time since. A digest that should have been
+//     refreshed by now is ignored. A member that is kept alive by its links stays until the gateway removes it.
+//  3. Entries die or go stale only after a full snapshot, and within kWatchedFresh of the gateway's last frame, because
+//     otherwise a refutation could be missed. Without a gateway, entries stay and suspicions are withdrawn.
+//  4. At the end of a snapshot, the entries that it did not list are removed. So are those that the gateway reports as
+//     gone. A suspected member that it reports as dead is left to our own timeout, which the accusations have started.
+//  5. on_frame() returns an error for a malformed stream, a bad signature, another mesh's message, or a rate above
+//     kWatchedRate. Duplicate, outdated and unadmitted messages are only ignored, because they can be the fault of
+//     others.
+//  6. An unadmitted digest may have arrived before its authority was known, and its author will not repeat it. So it is
+//     kept, and kWatchedRetries of them are checked again in each kWatchBeat.
+//
+// It holds at most kWatchedEntriesMax members. Its key is a dummy, which the Directory requires.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ed25519.hpp"
+#include "base/rng.hpp"
+#include "base/token_bucket.hpp"
+#include "base/verification_memo.hpp"
+#include "kernel/directory/directory.hpp"
+#include "services/fabric/watch/watch_types.hpp"
+#include "telemetry/ledger.hpp"
+
+namespace grapevine::services {
+
+inline constexpr std::size_t kWatchedEntriesMax = 8192;
+inline constexpr base::RateLimit kWatchedRate{2000,
+                                              2 * kWatchedEntriesMax};  // Frames; the burst is a whole mesh twice.
+inline constexpr std::size_t kWatchedRetries = 64;
+inline constexpr base::Duration kWatchedFresh = std::chrono::milliseconds(250);
+// What a mesh may say of its own staleness; what is beyond counts as the nearest of these.
+inline constexpr base::Duration kWatchedStalenessMin = std::chrono::seconds(2);
+inline constexpr base::Duration kWatchedStalenessMax = std::chrono::minutes(10);
+
+struct WatchedCounters {
+    std::uint64_t told = 0;      // Signed messages.
+    std::uint64_t accepted = 0;  // Of them.
+    std::uint64_t passed_over = 0;
+    std::uint64_t bytes = 0;  // Of signed messages.
+};
+
+class WatchedDirectory {
+public:
+    // All outlive this; `admission` and `verified` may be null.
+    WatchedDirectory(std::string mesh, directory::Admission* admission, base::VerificationMemo* verified,
+                     base::Rng& rng, telemetry::Ledger& ledger);
+
+    // Another stream, of this gateway.
+    void begin(const base::EndpointId& gateway);
+    // The rule that was broken, if one was.
+    std::optional<std::string> on_frame(const wire::WatchFrame& frame, base::TimePoint now,
+                                        std::vector<WatchedChanged>& out);
+    // The stream is over.
+    void end(std::vector<WatchedChanged>& out);
+
+    void on_deadline(base::TimePoint now, std::vector<WatchedChanged>& out);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    [[nodiscard]] bool whole() const { return whole_; }
+    [[nodiscard]] std::size_t size() const { return directory_ ? directory_->size() : 0; }
+    [[nodiscard]] std::vector<directory::Row> rows(base::TimePoint now) const;
+    [[nodiscard]] const WatchedCounters& counters() const { return counters_; }
+
+private:
+    using Changes = std::vector<WatchedChanged>;
+    using Fault = std::optional<std::string>;
+
+    Fault on(const wire::WatchBegin& begin);
+    Fault on(const wire::WatchTold& told, base::TimePoint now, Changes& out);
+    void on(const wire::WatchGone& gone, base::TimePoint now, Changes& out);
+    void retry_unadmitted(base::TimePoint now, Changes& out);
+    void become_whole(base::TimePoint now, Changes& out);
+    // The fault of a signed message, if the effects show one.
+    Fault apply(const directory::Effects& effects, Changes& out);
+    Fault on_refused(const directory::Refused& refused);
+    void tell(WatchedChange change, const base::EndpointId& id, std::vector<base::EndpointId> accusers, Changes& out);
+
+    std::string mesh_;
+    directory::Admission* admission_;
+    base::VerificationMemo* verified_;
+    base::Rng& rng_;
+    telemetry::Ledger& ledger_;
+    base::SecretKey nobody_;
+    std::unique_ptr<directory::Directory> directory_;  // From the first Begin on.
+    std::optional<base::EndpointId> gateway_;
+    bool begun_ = false;
+    bool whole_ = false;
+    std::set<base::EndpointId> listed_;                       // The entries of an incomplete snapshot.
+    std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // At most kWatchedEntriesMax.
+    base::EndpointId retried_;                                // The last one of them,
+    base::TimePoint retried_at_;                              // and when.
+    base::TokenBucket rate_;
+    base::TimePoint heard_at_;
+    WatchedCounters counters_;
+};
+
+}  // namespace grapevine::services

@@ -1,1 +1,0 @@
-grapevine_layer(services_lookup DEPENDS services_common)

@@ -1,0 +1,128 @@
+#include "services/topics/wire/event_cursor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/encoding.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::wire {
+
+namespace {
+
+constexpr std::string_view kCursorPrefix = "cursor";
+constexpr std::uint8_t kCursorVersion = 1;
+
+enum class EpochForm : std::uint8_t { none, same, other };
+
+// Each remembers the epoch that it has had last.
+struct PositionWriter {
+    void epoch(std::uint64_t value) {
+        const EpochForm form = value == 0 ? EpochForm::none : value == last ? EpochForm::same : EpochForm::other;
+        out.u8(static_cast<std::uint8_t>(form));
+        if (form == EpochForm::other) write_fixed(out, last = value);
+    }
+    void position(const Position& value) {
+        epoch(value.epoch);
+        out.varint(value.offset);
+    }
+    Writer& out;
+    std::uint64_t last = 0;
+};
+struct PositionReader {
+    std::uint64_t epoch() {
+        const auto form = static_cast<EpochForm>(in.discriminant("epoch", 3));
+        if (form == EpochForm::other) last = read_fixed(in, "epoch");
+        return form == EpochForm::none ? 0 : last;
+    }
+    Position position() { return {epoch(), in.u64("offset")}; }
+    Reader& in;
+    std::uint64_t last = 0;
+};
+
+void write_log_cursor(Writer& out, const LogCursor& log) {
+    PositionWriter positions{out};
+    RunSet done = log.done;
+    done.limit(kCursorRunsMax);
+    out.varint(done.runs().size());
+    for (const Run& run : done.runs()) {
+        positions.epoch(run.previous_epoch);
+        positions.position(run.from);
+        positions.position(run.to);
+    }
+    positions.position(log.gap_end > done.end() ? log.gap_end : Position());
+    out.varint(log.listed);
+    positions.position(log.branch_end);
+}
+
+LogCursor read_log_cursor(Reader& in) {
+    PositionReader positions{in};
+    LogCursor log;
+    for (std::size_t runs = in.count("runs", kCursorRunsMax); runs > 0; --runs) {
+        const std::uint64_t previous_epoch = positions.epoch();
+        const Run run{positions.position(), positions.position(), previous_epoch};
+        const bool ascends =
+            run.from < run.to && run.to < kBeyondAll && (log.done.empty() || log.done.end() < run.from);
+        if (!ascends || run.previous_epoch > run.from.epoch) in.fail("runs", "must ascend");
+        log.done.add(run);
+    }
+    if (const Position gap_end = positions.position(); gap_end > log.done.end()) log.gap_end = gap_end;
+    log.listed = in.u32("listed");
+    log.branch_end = positions.position();
+    return log;
+}
+
+}  // namespace
+
+std::string cursor_text(const Cursor& cursor) {
+    Writer body;
+    body.u8(kCursorVersion);
+    body.text(cursor.pattern);
+    body.boolean(cursor.is_new);
+    body.varint(cursor.is_new && !cursor.start.is_by_age() ? cursor.start.published_before_ms : 0);
+    body.varint(cursor.logs.size());
+    std::string_view tenant;
+    for (const auto& [id, log] : cursor.logs) {
+        body.raw(id.publisher.view());
+        body.text(std::exchange(tenant, id.tenant) == id.tenant ? std::string_view() : tenant);
+        write_log_cursor(body, log);
+    }
+    return std::string(kCursorPrefix) + base::base32_encode(with_checksum(body.take()));
+}
+
+base::Result<Cursor> decode_cursor(base::ByteView bytes) {
+    Reader in("cursor", bytes);
+    if (in.u8("version") != kCursorVersion) in.fail("version", "is of a later release");
+    Cursor cursor;
+    cursor.pattern = base::to_text(in.bytes("pattern", kTopicBytesMax));
+    if (!check_pattern(cursor.pattern)) in.fail("pattern", "is none");
+    cursor.is_new = in.boolean("is new");
+    cursor.start = ReadStart::at_time(in.u64("time"));
+    if (cursor.start.is_by_age() || (!cursor.is_new && cursor.start != ReadStart())) in.fail("time", "is none");
+    LogId id;
+    for (std::size_t logs = in.count("logs", kCursorLogsMax); logs > 0 && in.ok(); --logs) {
+        id.publisher = in.id<base::EndpointId>("publisher");
+        if (const base::ByteView tenant = in.bytes("tenant", kNameMax); !tenant.empty())
+            id.tenant = base::to_text(tenant);
+        if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is no name");
+        cursor.logs[id] = read_log_cursor(in);
+    }
+    return in.finish(std::move(cursor));
+}
+
+base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern) {
+    constexpr std::string_view kSpace = " \t\r\n";
+    text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
+    text = text.substr(0, text.find_last_not_of(kSpace) + 1);
+    const std::string subject = "cursor '" + base::printable(text, 24) + "': ";
+    if (!text.starts_with(kCursorPrefix)) return base::invalid(subject + "must begin with 'cursor'");
+    if (text.size() > kCursorTextMax) return base::invalid(subject + "is too long");
+    const base::Bytes bytes = base::base32_decode(text.substr(kCursorPrefix.size())).value_or(base::Bytes());
+    const auto body = behind_checksum(bytes);
+    if (!body) return base::invalid(subject + "is damaged or cut off");
+    auto cursor = decode_cursor(*body);
+    if (!cursor || cursor->pattern == pattern) return cursor;
+    return base::invalid("cursor: is of pattern '" + cursor->pattern + "', not of '" + base::printable(pattern) + "'");
+}
+
+}  // namespace grapevine::wire

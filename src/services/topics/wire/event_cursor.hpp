@@ -1,0 +1,53 @@
+#pragma once
+
+// A *cursor* says what a subscriber has read of each log. The subscriber keeps it, as text: "cursor" and the base32 of
+//
+//   checksum of the rest (8 bytes) · version u8 · pattern · is new · start time u64 · list of logs
+//   log  publisher (32 bytes) · tenant, or nothing for that of the log before · list of runs · gap end · listed u32 ·
+//        branch end
+//   run  previous epoch · from · to
+//
+// A position is an epoch and an offset u64. An epoch is 0 for none, 1 for the one that was written last, or 2 and eight
+// bytes. So a log that was read in one epoch takes about 80 characters.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "services/topics/wire/event_batch.hpp"
+#include "services/topics/wire/event_frames.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::size_t kCursorLogsMax = 131'072;
+inline constexpr std::size_t kCursorRunsMax = 16;
+inline constexpr std::size_t kCursorTextMax = 16U << 20U;
+
+struct LogCursor {
+    RunSet done{};             // What was delivered, or lies before the start. A gap is not: its events may still come.
+    Position gap_end{};        // Up to here, a gap beyond done.end() was reported or needs no report.
+    std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
+    Position branch_end{};     // The last LogListed::branch_end that was reported as a gap, or needs no report.
+    friend bool operator==(const LogCursor&, const LogCursor&) = default;
+};
+
+struct Cursor {
+    std::string pattern;
+    // Where logs begin that it does not name. An age means nothing at another time, so the text keeps only a Unix time,
+    // and only while the cursor is new. Otherwise such a log is read from its oldest event.
+    ReadStart start{};
+    std::map<LogId, LogCursor> logs{};
+    bool is_new = true;  // It has never caught up. What has expired before it began is then no gap.
+    friend bool operator==(const Cursor&, const Cursor&) = default;
+};
+
+std::string cursor_text(const Cursor& cursor);
+// White space around it is ignored. It must be a cursor of this pattern.
+base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern);
+// The bytes behind the checksum.
+base::Result<Cursor> decode_cursor(base::ByteView bytes);
+
+}  // namespace grapevine::wire

@@ -1,0 +1,139 @@
+#pragma once
+
+// The files of event logs. A log is a folder TENANT/PUBLISHER of *segments*. A segment holds consecutive batches of one
+// epoch. A keeper's segment begins with two copies of the admission ticket under which it took them. Each of these is
+// in a *record*:
+//
+//   "GV" · 'E' for a batch or 'T' for a ticket · checksum of the rest and of the log's id (4 bytes) · size (4 bytes) ·
+//   when it was stored (6 bytes) · content
+//
+// The names of the files are all the index that there is. Their numbers are in hex, with 16 digits for the serial:
+//
+//   SERIAL-EPOCH-FIRST.open                                   a segment that grows
+//   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
+//   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired
+//
+// "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
+// "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
+//
+//   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, KnownKeeper) ·
+//   list of (log, LogInventory) · list of patterns · list of retired patterns · retired at u64 ·
+//   list of publish grants · list of (id, KeeperGaps)
+//
+// The file "events.state.journal" has what the logs have gained since. Each record has a log and a LogInventory,
+// and the checksum of the empty log id.
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "services/topics/wire/event_frames.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::size_t kRecordHeadBytes = 17;
+inline constexpr std::uint64_t kStoredMsMax = (std::uint64_t{1} << 48U) - 1;
+inline constexpr std::size_t kKnownKeepersMax = 64;
+inline constexpr std::size_t kGapKeepersMax = 4;
+inline constexpr std::size_t kGapLogsMax = 2048;  // Of one keeper.
+inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
+inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Of one log; each stands for a file at least.
+
+struct SegmentName {
+    enum class Kind : std::uint8_t { open, sealed, expired };
+    Kind kind = Kind::open;
+    std::uint64_t serial = 0;  // Ascends within a log. Where two segments have an event, the later one counts.
+    Position first{};
+    // The name of an open segment has none of the following.
+    std::uint64_t end_offset = 0;
+    std::uint64_t previous_epoch = 0;
+    std::uint64_t stored_ms = 0, published_ms = 0;  // The latest of its batches.
+    std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
+    bool has_ids = false;                           // Some event has a kEventIdHeader.
+    Position branch_end{};                          // Only of an expired one: as in LogListed.
+
+    [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
+    [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
+    friend bool operator==(const SegmentName&, const SegmentName&) = default;
+};
+[[nodiscard]] std::string segment_path(const LogId& log, const SegmentName& name);
+// Nothing for any other path.
+[[nodiscard]] std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view path);
+
+enum class RecordKind : std::uint8_t { batch = 'E', ticket = 'T' };
+void append_record(base::Bytes& out, const LogId& log, RecordKind kind, std::uint64_t stored_ms,
+                   base::ByteView content);
+
+struct ScannedRecord {
+    enum class Kind : std::uint8_t {
+        batch,    // `bytes` is its size.
+        ticket,   // Likewise.
+        partial,  // `bytes` is how many it takes to say more.
+        damaged,  // `bytes` is how many to skip, at least one. A record of another log counts as damaged.
+    };
+    Kind kind = Kind::damaged;
+    std::size_t bytes = 0;
+    std::uint64_t stored_ms = 0;
+    base::ByteView content{};
+};
+// The record at the beginning of `data`, which is not empty. The file has `file_left` bytes from there on.
+[[nodiscard]] ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t file_left);
+
+struct KnownKeeper {
+    TenantSet keeps;
+    bool is_remote = false;  // It is in another mesh.
+    TenantSet sole{};        // As in Holdings.
+    // Readers of these wait for it.
+    [[nodiscard]] TenantSet awaited() const { return {keeps.bits | sole.bits}; }
+    friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
+};
+// What a node has had of one log on its disk.
+struct LogInventory {
+    RunSet events{};                             // That it has not let expire. No run is coarse.
+    Position floor{};                            // All before it has expired.
+    std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
+    Denied denied{};
+    Position copied{};  // Of an own log: up to where a keeper has ever confirmed it.
+    friend bool operator==(const LogInventory&, const LogInventory&) = default;
+};
+// Events that another keeper has listed as gone.
+struct LogGaps {
+    std::vector<Span> lost{};  // At most kListedSpansMax.
+    Position expired_end{};
+    friend bool operator==(const LogGaps&, const LogGaps&) = default;
+};
+struct KeeperGaps {
+    std::uint64_t seen_ms = 0;
+    std::map<LogId, LogGaps> logs{};  // At most kGapLogsMax.
+    friend bool operator==(const KeeperGaps&, const KeeperGaps&) = default;
+};
+struct EventState {
+    std::uint64_t first_ms = 0, running_ms = 0;
+    std::map<base::EndpointId, KnownKeeper> keepers{};  // At most kKnownKeepersMax.
+    std::map<LogId, LogInventory> logs{};               // At most kSavedLogsMax.
+    Patterns keep{};                                    // At most kPatternsMax.
+    Patterns retired{};                                 // That it kept until `retired_ms`; at most kPatternsMax.
+    std::uint64_t retired_ms = 0;
+    Patterns publish_grants{};                           // At most kPatternsMax.
+    std::map<base::EndpointId, KeeperGaps> peer_gaps{};  // At most kGapKeepersMax.
+    friend bool operator==(const EventState&, const EventState&) = default;
+};
+[[nodiscard]] base::Bytes encode(const EventState& state);
+base::Result<EventState> decode_event_state(base::ByteView bytes);
+
+struct JournalEntry {
+    std::uint64_t time_ms = 0;
+    LogId log;
+    LogInventory change;  // Its events are added. The rest replaces what was known.
+    friend bool operator==(const JournalEntry&, const JournalEntry&) = default;
+};
+[[nodiscard]] base::Bytes encode(const JournalEntry& entry);
+// Skips what is damaged.
+[[nodiscard]] std::vector<JournalEntry> read_journal(base::ByteView file);
+
+}  // namespace grapevine::wire

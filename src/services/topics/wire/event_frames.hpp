@@ -1,0 +1,209 @@
+#pragma once
+
+// The frames with which a *reader* (a subscriber or a keeper) reads logs from a *holder* (a publisher or a keeper), on
+// one stream of ALPN grapevine/mesh/1. docs/design/0010-topics.md describes the protocol. The framing is that of
+// frame_splitter.hpp, fields are written in the order in which they stand here, and bytes after them are ignored.
+//
+// The reader begins with OpenLogs. The holder answers with LogListed for each log that it has for the patterns, and
+// with ListEnd; later it lists what changes. The reader then asks for the logs that it wants from this holder.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/result.hpp"
+#include "base/wire/frame_splitter.hpp"
+#include "services/topics/wire/event_batch.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::uint8_t kOpenLogsTag = 0x61;  // The others follow in the order of LogFrame.
+inline constexpr std::uint8_t kWakeTag = 0x62;
+inline constexpr std::size_t kListedSpansMax = 64;
+inline constexpr std::size_t kAwayKeepersMax = 16;
+inline constexpr std::size_t kDescribedMax = 64;  // Topics, and readers, in one frame.
+
+enum class ReaderRole : std::uint8_t { subscriber, keeper, inspector };
+
+// Where a reader begins in a log of which it has read nothing. It skips the batches for which both conditions hold, up
+// to the first for which they do not. By default it skips none.
+struct ReadStart {
+    std::uint64_t published_before_ms = 0;  // A Unix time, by the publisher's clock.
+    std::uint64_t older_than_ms = 0;        // By the holder's running clock, so a batch never seems older than it is.
+
+    [[nodiscard]] static ReadStart at_time(std::uint64_t unix_ms) { return {unix_ms, 0}; }
+    [[nodiscard]] static ReadStart ago(std::uint64_t ms) { return {~std::uint64_t{0}, ms}; }
+    [[nodiscard]] bool is_by_age() const { return published_before_ms == ~std::uint64_t{0}; }
+    friend bool operator==(const ReadStart&, const ReadStart&) = default;
+};
+
+// From the reader.
+struct OpenLogs {
+    ReaderRole role = ReaderRole::subscriber;
+    Patterns patterns;         // 1 to kPatternsMax.
+    std::uint64_t survey = 0;  // As in Survey.
+    friend bool operator==(const OpenLogs&, const OpenLogs&) = default;
+};
+// Replaces an earlier ReadLog of this log. With a start in place of a span, the answer is ReadBegin and nothing else.
+struct ReadLog {
+    std::uint64_t read = 0;  // A number that the answers repeat.
+    LogId log;
+    std::variant<Span, ReadStart> what;
+    friend bool operator==(const ReadLog&, const ReadLog&) = default;
+};
+struct StopRead {
+    std::uint64_t read = 0;
+    friend bool operator==(const StopRead&, const StopRead&) = default;
+};
+// Asks to list all changes now. ListEnd repeats the number.
+struct Survey {
+    std::uint64_t survey = 0;
+    friend bool operator==(const Survey&, const Survey&) = default;
+};
+// A keeper has on its disk all that the holder has of its own log in this span. What lies before has expired there.
+struct LogKept {
+    std::string tenant;
+    Span span;
+    Denied denied{};  // But for these.
+    friend bool operator==(const LogKept&, const LogKept&) = default;
+};
+// Asks to close the stream, and to be woken when a log changes.
+struct Park {
+    friend bool operator==(const Park&, const Park&) = default;
+};
+struct Woken {
+    friend bool operator==(const Woken&, const Woken&) = default;
+};
+// Answers Leaving, when the reader has all that the holder has listed.
+struct HandedOver {
+    friend bool operator==(const HandedOver&, const HandedOver&) = default;
+};
+
+// From the holder.
+enum class CopyState : std::uint8_t {
+    idle,         // Its own log, or a keeper that is not in touch with the publisher.
+    catching_up,  // A keeper that reads from the publisher.
+    current,      // The same, and it has reached the end.
+};
+struct LogListed {
+    LogId log;
+    std::vector<Span> spans;  // That it has, ascending. The first may have holes if there are kListedSpansMax.
+    Position end;             // Of the log as far as it knows, also if it has none of it any more.
+    CopyState state = CopyState::idle;
+    bool is_partial = false;     // It keeps only some of the topics that the reader wants.
+    std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
+    // The end of the last expired events that no later batch tells of: a restore has cut off their branch, or only an
+    // absent keeper had them.
+    Position branch_end{};
+    std::vector<Span> lost{};  // By it or by an absent keeper, before they expired. Limited as `spans`.
+    friend bool operator==(const LogListed&, const LogListed&) = default;
+};
+struct ListEnd {
+    std::uint64_t survey = 0;
+    bool keeps_all = false;  // It will keep all of the reader's topics, also of publishers that appear later.
+    std::vector<base::EndpointId> away{};  // Keepers of the reader's tenants that it knows, and that are not there.
+    friend bool operator==(const ListEnd&, const ListEnd&) = default;
+};
+// A keeper proves the position by a ReadBatch before this: the batch that ends there, without its bodies.
+struct ReadBegin {
+    std::uint64_t read = 0;
+    Position position;
+    friend bool operator==(const ReadBegin&, const ReadBegin&) = default;
+};
+struct ReadBatch {
+    std::uint64_t read = 0;
+    base::Bytes batch;  // Unexamined; all the rest of the frame.
+    friend bool operator==(const ReadBatch&, const ReadBatch&) = default;
+};
+// From a keeper: the publisher's admission ticket under which it took the batches that follow.
+struct ReadTicket {
+    std::uint64_t read = 0;
+    base::Bytes ticket;  // Unexamined; all the rest of the frame.
+    friend bool operator==(const ReadTicket&, const ReadTicket&) = default;
+};
+// Nothing in this span matches. Only the publisher may say so.
+struct ReadSkip {
+    std::uint64_t read = 0;
+    Span span;
+    friend bool operator==(const ReadSkip&, const ReadSkip&) = default;
+};
+// All that it has of the span was sent, and its log ends at this position. Later batches follow as they come.
+struct ReadEnd {
+    std::uint64_t read = 0;
+    Position position;
+    friend bool operator==(const ReadEnd&, const ReadEnd&) = default;
+};
+struct Parked {
+    bool will_wake = false;  // Otherwise the reader has to come back by itself.
+    friend bool operator==(const Parked&, const Parked&) = default;
+};
+// Begins a stream of its own, to a reader that has parked. It is answered with Woken.
+struct Wake {
+    friend bool operator==(const Wake&, const Wake&) = default;
+};
+// To a subscriber: its own logs will not grow any more, and it has listed their ends. To a keeper: the same of the
+// copies that it no longer keeps.
+struct Leaving {
+    friend bool operator==(const Leaving&, const Leaving&) = default;
+};
+struct LogsRefused {
+    std::string text;
+    friend bool operator==(const LogsRefused&, const LogsRefused&) = default;
+};
+
+// For an inspector, after LogListed. A log with many topics or readers takes several frames.
+struct TopicUse {  // Since the holder's start.
+    std::string topic;
+    std::uint64_t events = 0, bytes = 0;
+    std::uint64_t events_per_minute = 0;
+    friend bool operator==(const TopicUse&, const TopicUse&) = default;
+};
+struct ReaderLag {
+    base::EndpointId reader;
+    ReaderRole role = ReaderRole::subscriber;
+    std::uint64_t events = 0;  // Of the log, that were not sent to it yet.
+    friend bool operator==(const ReaderLag&, const ReaderLag&) = default;
+};
+// Events of one log that are less safe than they should be.
+struct Shortfall {
+    std::uint64_t missing = 0;         // A keeper has lost them, or lacks them between others.
+    std::uint64_t under_copied = 0;    // A publisher has them, and fewer keepers than it wants.
+    std::uint64_t uncopied = 0;        // Of these, no keeper has them.
+    std::uint64_t uncopied_age_s = 0;  // Of the oldest.
+    friend bool operator==(const Shortfall&, const Shortfall&) = default;
+};
+struct LogDescribed {
+    LogId log;
+    std::uint64_t bytes = 0;
+    std::vector<TopicUse> topics;
+    std::vector<ReaderLag> readers;
+    Shortfall shortfall{};
+    friend bool operator==(const LogDescribed&, const LogDescribed&) = default;
+};
+
+using LogFrame =
+    std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
+                 ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver>;
+
+// A caller keeps to the limits above; names are valid.
+void append_frame(base::Bytes& out, const LogFrame& frame);
+// The same as for ReadBatch, with one copy less.
+void append_batch_frame(base::Bytes& out, std::uint64_t read, base::ByteView batch);
+base::Result<LogFrame> decode_log_frame(std::uint8_t tag, base::ByteView payload);
+
+class LogFrameReader {
+public:
+    // Only a stream that this node has opened as a reader may carry batches, which are large.
+    enum class Batches : std::uint8_t { allowed, refused };
+    explicit LogFrameReader(Batches batches = Batches::allowed);
+    void feed(base::ByteView data) { splitter_.feed(data); }
+    base::Result<std::optional<LogFrame>> next() { return splitter_.next<LogFrame>(decode_log_frame); }
+
+private:
+    FrameSplitter splitter_;
+};
+
+}  // namespace grapevine::wire

@@ -1,1 +1,0 @@
-grapevine_layer(services_watch DEPENDS services_common)

@@ -1,1 +1,0 @@
-grapevine_layer(stack DEPENDS transport ${GRAPEVINE_SERVICES} SHARDS 2)

@@ -1,0 +1,98 @@
+#pragma once
+
+// Gives the tests of `grapevine test` access to the nodes of a running `grapevine up`, and decides when an operation
+// may be retried.
+//
+// Rules
+//  1. Without faults, each operation must succeed at once, on every node.
+//  2. While faults are active (tools/chaos/meanwhile.hpp), an operation may fail by its deadline. It is then retried on
+//     the next node, for at most kRepeatMax.
+//  3. The error `invalid` is always final. It means that a node did something forbidden, such as answering with wrong
+//     bytes.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "base/rng.hpp"
+#include "base/time.hpp"
+#include "cli/toolkit/flags.hpp"
+#include "tools/battery/visitor.hpp"
+#include "tools/commands/chaos/process_cluster.hpp"
+
+namespace grapevine::apps {
+
+inline constexpr base::Duration kRepeatMax = std::chrono::seconds(60);
+
+// A process that the supervisor knows.
+struct Place {
+    std::string name, mesh, type, data_dir;
+    std::string state;         // As docs/supervisor.md has it.
+    bool is_asked_to = false;  // Somebody wanted it to end.
+    [[nodiscard]] bool has_ended() const { return state == "ended"; }
+};
+
+class Ground {
+public:
+    enum class State : std::uint8_t { calm, hurt };
+
+    Ground(cli::Parsed parsed, ProcessCluster& cluster, std::uint64_t seed)
+        : parsed_(std::move(parsed)), cluster_(cluster), seed_(seed), rng_(seed) {}
+
+    // Learns who is there, and begins anew with the seed. What is learned in a calm cluster holds while it is hurt.
+    base::Status look();
+    void set_state(State state) { state_ = state; }
+
+    // All that have a process, by name: also those that do not answer.
+    [[nodiscard]] const std::vector<Place>& places() const { return places_; }
+    // With those that have ended.
+    [[nodiscard]] const std::vector<Place>& all_places() const { return all_places_; }
+    [[nodiscard]] std::vector<std::string> meshes() const;
+
+    // Only those enter it whom its authority has admitted: of other meshes, under grapevine up, the gateways.
+    [[nodiscard]] bool is_closed(const std::string& mesh) const;
+
+    using Operation = std::function<base::Status(const Place&)>;
+    // Begins one at each of the nodes. Errors name the node.
+    base::Status at_each(const Operation& operation);
+    // One, at a node that the seed chooses.
+    base::Status at_one(const Operation& operation);
+    // How often something was done again.
+    [[nodiscard]] std::size_t repeated() const { return repeated_; }
+
+    base::Result<std::unique_ptr<Visitor>> visit(const Place& place) const;
+    // By the node's control socket. `takes`: how long the node may need for it. Errors: busy, if no answer came.
+    [[nodiscard]] base::Result<boost::json::object> ask(const Place& place, const boost::json::object& request,
+                                                        base::Duration takes = {}) const;
+
+    // Within `most`, both included.
+    [[nodiscard]] base::Bytes random_bytes(std::size_t least, std::size_t most);
+    [[nodiscard]] base::Rng& rng() { return rng_; }
+    [[nodiscard]] std::uint64_t seed() const { return seed_; }
+    [[nodiscard]] ProcessCluster& cluster() { return cluster_; }
+    [[nodiscard]] const cli::Parsed& parsed() const { return parsed_; }
+
+private:
+    base::Status end_well(std::size_t first, const Operation& operation);
+    [[nodiscard]] base::Duration patience() const;
+    [[nodiscard]] std::filesystem::path authority_of(const std::string& mesh) const;
+    [[nodiscard]] base::Result<base::Bytes> ticket_for(const std::string& mesh, const base::EndpointId& visitor) const;
+
+    cli::Parsed parsed_;
+    ProcessCluster& cluster_;
+    std::uint64_t seed_;
+    base::Rng rng_;
+    State state_ = State::calm;
+    std::string run_dir_;
+    std::vector<Place> places_, all_places_;
+    std::size_t repeated_ = 0;
+};
+
+}  // namespace grapevine::apps

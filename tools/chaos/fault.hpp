@@ -1,0 +1,41 @@
+#pragma once
+
+// One fault: its kind (primitive.hpp), its targets and its parameters. Reports and commands write it as one line:
+// "slow-link mesh1.broker.0c73aa mesh1.broker.edbb46 delay=250ms".
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "tools/chaos/primitive.hpp"
+
+namespace grapevine::chaos {
+
+inline constexpr std::size_t kTargetsMax = 64;
+inline constexpr std::size_t kTargetBytesMax = 256;  // A node's name has at most 193, a relay's URL may have more.
+inline constexpr std::size_t kFaultBytesMax = 20'000;
+
+struct Fault {
+    Primitive primitive = Primitive::count_;
+    std::vector<std::string> targets;  // Names of nodes or URLs of relays, each once. Empty: to be chosen.
+    std::array<std::int64_t, kParameters> values{};  // In the unit of the table; 0 where it is not taken.
+
+    [[nodiscard]] std::int64_t value(Parameter parameter) const { return values[static_cast<std::size_t>(parameter)]; }
+    [[nodiscard]] base::Duration time(Parameter parameter) const { return std::chrono::milliseconds(value(parameter)); }
+    void set(Parameter parameter, std::int64_t value) { values[static_cast<std::size_t>(parameter)] = value; }
+    friend bool operator==(const Fault&, const Fault&) = default;
+};
+
+// With the usual values, and nobody hit yet.
+[[nodiscard]] Fault usual(Primitive primitive);
+
+// Errors: invalid, naming the word and the rule: an unknown primitive or parameter, a value out of range, a number of
+// targets that the primitive does not take. Whether targets exist is for the cluster to say.
+base::Result<Fault> parse_fault(std::string_view line);
+[[nodiscard]] std::string to_text(const Fault& fault);
+
+}  // namespace grapevine::chaos

@@ -1,0 +1,80 @@
+#include "tools/chaos/meanwhile.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/chaos/plan.hpp"
+#include "tools/chaos/revert.hpp"
+#include "tools/chaos/truth.hpp"
+
+namespace grapevine::chaos {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr base::Duration kRightMax = 60s;  // How long a cluster may take to be right before it is hurt.
+constexpr std::size_t kStepsTried = 1000;  // Drawn, until one has so many faults.
+constexpr std::size_t kStepsRefused = 20;  // By the cluster.
+
+// Empty: there is none.
+std::vector<Fault> draw(Plan& plan, std::size_t count) {
+    for (std::size_t i = 0; i < kStepsTried; ++i) {
+        Step step = plan.next();
+        const bool is_whole = std::none_of(step.faults.begin(), step.faults.end(),
+                                           [](const Fault& fault) { return fault.targets.empty(); });
+        if (is_whole && step.faults.size() == count) return std::move(step.faults);
+    }
+    return {};
+}
+
+// All of them, or none.
+base::Status apply_all(Cluster& cluster, const std::vector<Fault>& faults) {
+    for (const Fault& fault : faults)
+        if (auto applied = cluster.apply(fault); !applied) {
+            (void)cluster.revert();
+            return applied;
+        }
+    return {};
+}
+
+}  // namespace
+
+Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faults, const std::function<void()>& work) {
+    Meanwhile done;
+    if (std::string wrong = wrong_after(cluster, kRightMax); !wrong.empty()) {
+        done.why = "the cluster is not well before anything was done: " + wrong;
+        return done;
+    }
+    PlanOptions options;
+    options.seed = seed;
+    options.at_once = faults;
+    const std::vector<Node> before = cluster.nodes();
+    Plan plan(options, before, cluster.relays());
+    Revert revert(cluster);
+    base::Status applied = base::fail("no mesh has nodes enough that allow faults");
+    for (std::size_t i = 0; i < kStepsRefused && !applied; ++i) {
+        done.faults = draw(plan, faults);
+        if (done.faults.empty()) break;
+        applied = apply_all(cluster, done.faults);
+    }
+    if (!applied) {
+        done.faults.clear();
+        done.why = "there cannot be " + std::to_string(faults) + " faults at once: " + applied.error().message;
+        return done;
+    }
+    work();
+    base::Duration limit{};
+    for (const Fault& fault : done.faults)
+        limit = std::max(limit, spec(fault.primitive).heal.within);
+    const auto reverted = revert.now();
+    const base::TimePoint since = cluster.now();
+    done.why = wrong_after(cluster, limit);
+    if (done.why.empty()) done.why = crashed_since(cluster, before, done.faults);
+    if (!reverted && !done.why.empty()) done.why = reverted.error().message + "; " + done.why;
+    done.verdict = done.why.empty() ? Verdict::passed : Verdict::not_healed;
+    if (done.why.empty()) done.healed_after = cluster.now() - since;
+    return done;
+}
+
+}  // namespace grapevine::chaos

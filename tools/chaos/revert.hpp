@@ -1,0 +1,32 @@
+#pragma once
+
+// A scope guard that reverts the faults of a cluster.
+
+#include "tools/chaos/cluster.hpp"
+
+namespace grapevine::chaos {
+
+class Revert {
+public:
+    explicit Revert(Cluster& cluster) : cluster_(cluster) {}
+    Revert(const Revert&) = delete;
+    Revert& operator=(const Revert&) = delete;
+    ~Revert() {
+        if (is_done_) return;
+        try {
+            (void)cluster_.revert();
+        } catch (...) {  // An exception is under way already, and faults of a dead process end by themselves.
+        }
+    }
+    base::Status now() {
+        const auto status = cluster_.revert();
+        is_done_ = status.has_value();
+        return status;
+    }
+
+private:
+    Cluster& cluster_;
+    bool is_done_ = false;
+};
+
+}  // namespace grapevine::chaos

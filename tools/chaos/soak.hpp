@@ -1,0 +1,60 @@
+#pragma once
+
+// A soak test runs trials one after the other, from a plan or from the report of an earlier soak. One failed trial
+// fails the soak. Skipped and inconclusive trials are counted.
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/chaos/plan.hpp"
+#include "tools/chaos/trial.hpp"
+
+namespace grapevine::chaos {
+
+inline constexpr std::size_t kStepsMax = 100'000;
+
+struct StepResult {
+    base::Duration at{};  // When its faults were applied, since the beginning.
+    Step step;
+    TrialResult result;
+};
+
+struct UsageSample {
+    base::Duration at{};
+    std::string node;
+    Usage usage;
+};
+
+struct SoakReport {
+    std::string build;  // Of the program, as its caller says.
+    PlanOptions plan;
+    Deed deed = Deed::apply;
+    std::vector<Node> nodes;  // When it began, by name.
+    std::vector<std::string> relays;
+    std::vector<StepResult> steps;
+    std::vector<UsageSample> usage;  // Of each node, after each step.
+    base::Duration lasted{};
+    bool is_interrupted = false;  // It was cancelled before its end.
+
+    [[nodiscard]] std::size_t count(Verdict verdict) const;
+    // Something was done, all of it passed, and it was not interrupted.
+    [[nodiscard]] bool passed() const;
+};
+
+struct SoakOptions {
+    TrialOptions trial{};  // With Deed::nothing the whole soak is a negative control.
+    std::function<void(const StepResult&)> on_step{};
+    std::function<bool()> is_cancelled{};  // Asked between two steps.
+};
+
+// Ends with the first step that is over after `length`.
+[[nodiscard]] SoakReport run_soak(Cluster& cluster, const PlanOptions& plan, base::Duration length,
+                                  const SoakOptions& options = {});
+
+// The same steps again, and a control as a control. If these are other nodes in the same places, as after a new start
+// of a demo, each takes the place of the one that had the same mesh and type, in the order of names.
+[[nodiscard]] SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options = {});
+
+}  // namespace grapevine::chaos

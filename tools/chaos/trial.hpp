@@ -1,0 +1,75 @@
+#pragma once
+
+// One trial: inject a fault, poll the survivors until each has detected it, revert it, and wait for recovery.
+//
+// Rules
+//  1. The cluster must be consistent at the start (truth.hpp). If it is not within a minute, the trial fails. A trial
+//     without a target is skipped.
+//  2. The fault is always reverted, also after an exception or a false detection.
+//  3. The negative control is the same trial without the fault. It passes if nobody detects anything.
+//  4. A node that still runs and is not cut off must stay in the directories of the others throughout.
+//  5. A cancelled trial reverts at once, waits for recovery, and counts as skipped.
+//  6. Every node that ran before must run afterwards. Only the fault may have ended it in between.
+//  7. An overloaded node takes longer to detect a death. If only such nodes missed the limit, the trial is
+//     inconclusive, neither passed nor failed.
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/chaos/cluster.hpp"
+
+namespace grapevine::chaos {
+
+enum class Verdict : std::uint8_t { passed, not_noticed, noticed_falsely, not_healed, skipped, inconclusive };
+[[nodiscard]] std::string_view name(Verdict verdict);
+[[nodiscard]] constexpr bool is_failure(Verdict verdict) {
+    return verdict != Verdict::passed && verdict != Verdict::skipped && verdict != Verdict::inconclusive;
+}
+
+enum class Deed : std::uint8_t { apply, nothing };
+
+struct Notice {
+    std::string observer;
+    std::string subject;
+    Primitive primitive = Primitive::count_;
+    std::optional<base::Duration> after;  // Absent: it did not notice in time.
+};
+
+struct TrialResult {
+    Verdict verdict = Verdict::skipped;
+    std::string why;  // Names who or what; empty if passed.
+    std::vector<Notice> notices;
+    std::optional<base::Duration> healed_after;  // Since everything was reverted.
+    std::vector<std::string> running_before, running_after;
+
+    // Until the last one had noticed.
+    [[nodiscard]] std::optional<base::Duration> noticed_after() const;
+};
+
+// Hears what happens while it does, in the order of the methods.
+class TrialObserver {
+public:
+    virtual ~TrialObserver() = default;
+    // All faults are at work; with Deed::nothing, would be.
+    virtual void on_applied(std::span<const Fault> /*faults*/, Deed /*deed*/) {}
+    // `notice.after` is present.
+    virtual void on_noticed(const Notice& /*notice*/) {}
+    virtual void on_reverted() {}
+    virtual void on_healed(base::Duration /*after*/) {}
+};
+
+struct TrialOptions {
+    Deed deed = Deed::apply;
+    base::Duration look_every = std::chrono::milliseconds(100);  // How exact the times are.
+    TrialObserver* observer = nullptr;                           // Outlives the trial.
+    std::function<bool()> is_cancelled{};                        // Asked each time before it looks.
+};
+
+// Several faults are at work at the same time. Each has targets.
+[[nodiscard]] TrialResult run_trial(Cluster& cluster, std::span<const Fault> faults, const TrialOptions& options = {});
+
+}  // namespace grapevine::chaos

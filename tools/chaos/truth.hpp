@@ -1,0 +1,39 @@
+#pragma once
+
+// Checks that a cluster is consistent, by comparing what its nodes report with the ground truth.
+//
+//  1. Each directory holds exactly the running nodes of its mesh, and suspects none.
+//  2. Each neighbour runs, and the overlay of each mesh is connected.
+//  3. Each node gets an answer from the next one of its mesh, in a ring ordered by name. The first node of each mesh
+//     also gets one from the first node of the next mesh.
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/chaos/cluster.hpp"
+
+namespace grapevine::chaos {
+
+// By name; nodes that do not answer are not in it.
+using Views = std::map<std::string, View>;
+
+// Of all that run.
+[[nodiscard]] Views ask_all(Cluster& cluster, const std::vector<Node>& nodes);
+
+// The first thing that is wrong, as a sentence without a full stop; empty where all is right. `nearby` are asked by
+// everybody of their mesh, and ask them as well.
+[[nodiscard]] std::string wrong_in(Cluster& cluster, const std::vector<std::string>& nearby);
+
+// The same, after waiting for all to be right for at most so long, or until it is cancelled.
+[[nodiscard]] std::string wrong_after(Cluster& cluster, base::Duration most,
+                                      base::Duration look_every = std::chrono::milliseconds(100),
+                                      const std::function<bool()>& is_cancelled = {});
+
+// Names a node that ran `before` and does not run now, or was started again though none of `faults` ends it. Empty:
+// there is none. The others heal around a node that has crashed, so nothing else would tell.
+[[nodiscard]] std::string crashed_since(Cluster& cluster, const std::vector<Node>& before,
+                                        std::span<const Fault> faults);
+
+}  // namespace grapevine::chaos

@@ -1,0 +1,80 @@
+#include "tools/commands/chaos/event_lines.hpp"
+
+#include <boost/json/array.hpp>
+
+#include "base/units.hpp"
+#include "cli/toolkit/json.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using boost::json::array;
+using boost::json::object;
+
+array fault_texts(std::span<const chaos::Fault> faults) {
+    array out;
+    for (const chaos::Fault& fault : faults)
+        out.emplace_back(cli::json_text(chaos::to_text(fault)));
+    return out;
+}
+
+array targets_of(std::span<const chaos::Fault> faults) {
+    array out;
+    for (const chaos::Fault& fault : faults)
+        for (const std::string& target : fault.targets)
+            out.emplace_back(cli::json_text(target));
+    return out;
+}
+
+}  // namespace
+
+// A reader that is gone does not end a trial: its faults have to be reverted all the same.
+void EventLines::write(std::string_view event, const object& more) {
+    (void)events_.tell(event, more);
+}
+
+void EventLines::write_step(std::string_view event, object more) {
+    more["step"] = step_;
+    write(event, more);
+}
+
+void EventLines::begun(std::string_view command, std::uint64_t seed) {
+    write("begun", {{"command", command}, {"seed", seed}});
+}
+
+void EventLines::on_applied(std::span<const chaos::Fault> faults, chaos::Deed deed) {
+    write_step(
+        "applied",
+        {{"faults", fault_texts(faults)}, {"targets", targets_of(faults)}, {"control", deed == chaos::Deed::nothing}});
+}
+
+void EventLines::on_noticed(const chaos::Notice& notice) {
+    write_step("noticed", {{"observer", cli::json_text(notice.observer)},
+                           {"subject", cli::json_text(notice.subject)},
+                           {"after_ms", base::in_ms(notice.after.value_or(base::Duration{}))}});
+}
+
+void EventLines::on_reverted() {
+    write_step("reverted", {});
+}
+
+void EventLines::on_healed(base::Duration after) {
+    write_step("healed", {{"after_ms", base::in_ms(after)}});
+}
+
+void EventLines::judged(std::span<const chaos::Fault> faults, const chaos::TrialResult& result) {
+    write_step("judged", {{"faults", fault_texts(faults)},
+                          {"verdict", chaos::name(result.verdict)},
+                          {"why", cli::json_text(result.why)}});
+    ++step_;
+    ++(result.verdict == chaos::Verdict::passed ? passed_ : !chaos::is_failure(result.verdict) ? skipped_ : failed_);
+}
+
+void EventLines::ended(object more) {
+    more["passed"] = passed_;
+    more["failed"] = failed_;
+    more["skipped"] = skipped_;
+    write("ended", more);
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,37 @@
+#pragma once
+
+// Translates a fault into requests to nodes (`fault` in docs/control-socket.md) and to the supervisor
+// (docs/supervisor.md). These are pure functions.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "tools/chaos/fault.hpp"
+
+namespace grapevine::apps {
+
+struct NodeRequest {
+    std::string node;  // Name.
+    std::string request;
+    friend bool operator==(const NodeRequest&, const NodeRequest&) = default;
+};
+
+struct FaultRequests {
+    std::vector<std::string> supervisor;  // One after another.
+    bool ends_at_once = false;            // What the supervisor did is undone right away.
+    std::vector<NodeRequest> nodes;
+};
+
+struct Known {
+    std::string name;
+    std::string id;  // 64 digits.
+    friend bool operator==(const Known&, const Known&) = default;
+};
+
+// `everybody`: all nodes that run, the targets among them. `server_of`: the node that serves a relay; empty: none.
+[[nodiscard]] FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& everybody,
+                                         const std::function<std::string(const std::string& relay)>& server_of);
+
+}  // namespace grapevine::apps

@@ -1,0 +1,113 @@
+#include "tools/commands/chaos/node_line.hpp"
+
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/query.hpp"
+#include "host/control/json.hpp"
+
+namespace grapevine::apps {
+
+namespace {
+
+constexpr base::Duration kConnectMax = std::chrono::milliseconds(500);
+constexpr std::string_view kInjected = "fault_injected";  // What was done to it, not what it noticed.
+
+chaos::Member member_of(const boost::json::object& row) {
+    return {text_in(row, "name"), number_in(row, "started_unix_ms"), texts_in(row, "addrs"),
+            !texts_in(row, "suspected_by").empty()};
+}
+
+}  // namespace
+
+base::Result<boost::json::object> NodeLine::ask(std::string_view request) {
+    if (!asking_) {
+        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
+        if (!socket) return tl::unexpected(socket.error());
+        asking_ = std::move(*socket);
+    }
+    auto reply = read_reply(asking_->ask(request, kNodeAnswerMax));
+    if (reply) return std::move(reply->value);
+    asking_.reset();
+    return tl::unexpected(reply.error());
+}
+
+// Collects whom the node has declared dead since the last call.
+void NodeLine::listen() {
+    if (!listening_) {
+        view_.reset();
+        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
+        if (!socket || !socket->ask(R"({"op":"watch"})", kNodeAnswerMax)) return;
+        listening_ = std::move(*socket);
+    }
+    while (true) {
+        const auto line = listening_->try_line();
+        if (line && !*line) return;
+        view_.reset();
+        if (!line) return listening_.reset();
+        const auto event = io::parse_json_object("node", **line);
+        if (!event) continue;
+        const std::string kind = text_in(*event, "event");
+        if (kind == "died" || kind == "stale") buried_.push_back(text_in(*event, "name"));
+    }
+}
+
+std::optional<chaos::View> NodeLine::view(base::TimePoint now) {
+    listen();
+    if (view_ && now - viewed_ < kViewAgeMax) return view_;
+    view_.reset();
+    const auto answer = ask(R"({"op":"ls"})");
+    const auto status = answer ? ask(R"({"op":"status"})") : answer;
+    if (!status) return std::nullopt;
+    chaos::View view;
+    for_each_row(*answer, "nodes", [&](const boost::json::object& row) { view.members.push_back(member_of(row)); });
+    for_each_row(*status, "neighbors", [&](const boost::json::object& row) {
+        view.neighbors.push_back({text_in(row, "name"), text_in(row, "remote")});
+    });
+    if (const boost::json::object* health = object_in(*answer, "health"))
+        for_each_row(*health, "issues", [&](const boost::json::object& issue) {
+            const std::string code = text_in(issue, "code");
+            if (code != kInjected) view.issues.push_back(code);
+        });
+    view.buried = buried_;
+    viewed_ = now;
+    return view_ = std::move(view);
+}
+
+std::optional<std::uint16_t> NodeLine::port() {
+    const auto network = ask(R"({"op":"network"})");
+    if (network)
+        for (const std::string& text : texts_in(*network, "bound"))
+            if (const auto addr = base::SocketAddr::parse(text)) return addr->port;
+    return std::nullopt;
+}
+
+OpenContact NodeLine::begin(const std::string& request, base::TimePoint now) {
+    OpenContact contact{std::nullopt, now};
+    if (idle_.empty()) {
+        if (auto socket = io::ControlClient::connect(data_dir_, kConnectMax)) contact.socket = std::move(*socket);
+    } else {
+        contact.socket = std::move(idle_.back());
+        idle_.pop_back();
+    }
+    if (contact.socket && !contact.socket->send(request, kConnectMax)) contact.socket.reset();
+    return contact;
+}
+
+base::Status NodeLine::begin_fault(const std::string& request) {
+    if (!holding_) {
+        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
+        if (!socket) return tl::unexpected(socket.error());
+        holding_ = std::move(*socket);
+    }
+    const auto reply = read_reply(holding_->ask(request, kNodeAnswerMax));
+    return reply ? base::Status{} : tl::unexpected(reply.error());
+}
+
+// Where the node does not answer, the closed socket tells it as well.
+base::Status NodeLine::end_faults() {
+    if (!holding_) return {};
+    const auto reply = read_reply(holding_->ask(R"({"op":"fault","end":true})", kNodeAnswerMax));
+    holding_.reset();
+    return reply ? base::Status{} : tl::unexpected(reply.error());
+}
+
+}  // namespace grapevine::apps

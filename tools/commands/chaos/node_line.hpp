@@ -1,0 +1,63 @@
+#pragma once
+
+// The blocking connection from a chaos command to one node's control socket. Each call has a timeout.
+//
+// A late answer could be taken for that of the next request. So the socket is closed after a timeout, and the next call
+// opens a new one.
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "host/control/control.hpp"
+#include "tools/chaos/cluster.hpp"
+
+namespace grapevine::apps {
+
+inline constexpr base::Duration kNodeAnswerMax = std::chrono::seconds(1);
+inline constexpr base::Duration kViewAgeMax = std::chrono::seconds(2);
+
+// A question that is under way. Absent: it could not be asked.
+struct OpenContact {
+    std::optional<io::ControlClient> socket;
+    base::TimePoint since;
+};
+
+class NodeLine {
+public:
+    explicit NodeLine(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+
+    // Absent: it does not answer. Asking ten times a second would cost a node ten times its idle CPU. So it is asked
+    // only if it has told of an event since, or if its last answer is older than kViewAgeMax.
+    std::optional<chaos::View> view(base::TimePoint now);
+    // The UDP port that it is bound to.
+    std::optional<std::uint16_t> port();
+
+    // Sends a small request to another node; `request` is {"op":"ping"} or {"op":"send"}. Sockets are used again.
+    OpenContact begin(const std::string& request, base::TimePoint now);
+    void give_back(io::ControlClient socket) { idle_.push_back(std::move(socket)); }
+
+    // A fault that lasts until end_faults(), or until this process ends.
+    base::Status begin_fault(const std::string& request);
+    base::Status end_faults();
+
+private:
+    base::Result<boost::json::object> ask(std::string_view request);
+    void listen();
+
+    std::string data_dir_;
+    std::optional<io::ControlClient> asking_;
+    std::optional<io::ControlClient> listening_;
+    std::vector<std::string> buried_;
+    std::optional<chaos::View> view_;  // Absent: something has changed.
+    base::TimePoint viewed_;
+    std::vector<io::ControlClient> idle_;
+    std::optional<io::ControlClient> holding_;  // The node ends its faults when this is closed.
+};
+
+}  // namespace grapevine::apps

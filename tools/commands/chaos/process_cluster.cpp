@@ -1,0 +1,316 @@
+#include "tools/commands/chaos/process_cluster.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+
+#include <poll.h>
+
+#include <boost/json/serialize.hpp>
+
+#include "base/units.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "host/control/json.hpp"
+#include "host/control/registry.hpp"
+#include "tools/chaos/evidence.hpp"
+#include "tools/supervisor/process_stat.hpp"
+#include "tools/supervisor/supervisor_request.hpp"
+
+namespace grapevine::apps {
+
+namespace {
+
+using boost::json::object;
+
+constexpr base::Duration kSupervisorMax = std::chrono::seconds(35);  // It gives up after 30.
+
+std::string as_line(const object& request) {
+    return boost::json::serialize(request);
+}
+
+}  // namespace
+
+base::Result<std::unique_ptr<ProcessCluster>> ProcessCluster::open(const cli::Parsed& parsed) {
+    std::unique_ptr<ProcessCluster> cluster(new ProcessCluster(parsed));
+    const auto supervisor = connect_supervisor(parsed);
+    cluster->is_supervised_ = supervisor.has_value();
+    if (!supervisor && (parsed.has("--up") || supervisor.error().code != base::ErrorCode::not_found))
+        return tl::unexpected(supervisor.error());
+    cluster->look();
+    if (cluster->processes_.empty())
+        return base::fail(base::ErrorCode::not_found, "no node runs here; start some with grapevine up --allow-faults");
+    if (parsed.has("--kernel")) {
+        auto kernel = KernelFaults::open();
+        if (!kernel) return tl::unexpected(kernel.error());
+        cluster->kernel_ = std::move(*kernel);
+    }
+    return cluster;
+}
+
+base::TimePoint ProcessCluster::now() const {
+    return base::TimePoint(
+        std::chrono::duration_cast<base::Duration>(std::chrono::steady_clock::now().time_since_epoch()));
+}
+
+// Returns early when a signal comes.
+void ProcessCluster::wait(base::Duration duration) {
+    if (duration > base::Duration::zero()) ::poll(nullptr, 0, static_cast<int>(base::in_ms(duration)));
+}
+
+std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
+    std::vector<Process> out;
+    auto supervisor = connect_supervisor(parsed_);
+    const auto reply = supervisor ? supervisor->ask(encode(ListRequest{})) : tl::unexpected(supervisor.error());
+    if (!reply) {  // It is busy or gone: what was known last is the best there is, of those that are still there.
+        const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
+        std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
+        return out;
+    }
+    for_each_row(reply->value, "nodes", [&](const object& row) {
+        const std::string state = text_in(row, "state");
+        out.push_back({{text_in(row, "name"), text_in(row, "mesh"), text_in(row, "type"), state == "ready", true},
+                       text_in(row, "id"),
+                       text_in(row, "data_dir"),
+                       static_cast<pid_t>(number_in(row, "pid"))});
+    });
+    // The console is a member as well, which the supervisor does not list, and lets alone.
+    for (Process& process : registered()) {
+        const auto is_it = [&](const Process& one) { return one.id == process.id; };
+        if (!process.data_dir.starts_with(text_in(reply->value, "run_dir") + '/')) continue;
+        if (std::none_of(out.begin(), out.end(), is_it)) out.push_back(std::move(process));
+    }
+    return out;
+}
+
+std::vector<ProcessCluster::Process> ProcessCluster::registered() {
+    std::vector<Process> out;
+    const auto registry = io::Registry<io::NodeRecord>::open();
+    if (!registry) return out;
+    for (const io::NodeRecord& record : registry->list())
+        out.push_back({{record.name, record.mesh, record.type, true, true},
+                       record.id,
+                       record.data_dir,
+                       static_cast<pid_t>(record.pid)});
+    return out;
+}
+
+// Who has ended and was not hurt by us is not part of the cluster any more; its name is, while it may come back.
+void ProcessCluster::look() {
+    processes_ = is_supervised_ ? supervised() : registered();
+    std::erase_if(processes_, [](const Process& process) { return process.id.empty() || process.node.type.empty(); });
+    for (Process& process : processes_) {
+        process.node.process = static_cast<std::uint64_t>(process.pid);
+        if (process.node.is_running) process.node.accepts_faults = allows_faults(process);
+    }
+}
+
+bool ProcessCluster::allows_faults(const Process& process) {
+    const std::string life = process.node.name + ' ' + std::to_string(process.pid);
+    if (const auto known = allows_.find(life); known != allows_.end()) return known->second;
+    auto node = connect_to(process.data_dir, kNodeAnswerMax);
+    const auto status = node ? node->ask(R"({"op":"status"})") : tl::unexpected(node.error());
+    return status ? allows_.emplace(life, flag_in(status->value, "allows_faults")).first->second : true;
+}
+
+std::vector<chaos::Node> ProcessCluster::nodes() {
+    look();
+    std::vector<chaos::Node> out;
+    for (const Process& process : processes_)
+        out.push_back(process.node);
+    return out;
+}
+
+const ProcessCluster::Process* ProcessCluster::find(const std::string& node) const {
+    const auto it =
+        std::find_if(processes_.begin(), processes_.end(), [&](const Process& one) { return one.node.name == node; });
+    return it == processes_.end() ? nullptr : &*it;
+}
+
+std::string ProcessCluster::data_dir(const std::string& node) {
+    const Process* process = find(node);
+    return process == nullptr || !process->node.is_running ? std::string() : process->data_dir;
+}
+
+NodeLine* ProcessCluster::line_to(const std::string& node) {
+    const Process* process = find(node);
+    if (process == nullptr) return nullptr;
+    Line& line = lines_[node];
+    if (line.line == nullptr || line.pid != process->pid)
+        line = {process->pid, std::make_unique<NodeLine>(process->data_dir)};
+    return line.line.get();
+}
+
+std::optional<chaos::View> ProcessCluster::ask(const std::string& node) {
+    NodeLine* line = line_to(node);
+    return line == nullptr ? std::nullopt : line->view(now());
+}
+
+std::vector<std::string> ProcessCluster::relays() {
+    std::vector<std::string> out;
+    for (const Process& process : processes_) {
+        const auto view = process.node.is_running ? ask(process.node.name) : std::nullopt;
+        if (!view) continue;
+        for (const chaos::Member& member : view->members)
+            if (std::string url = member.name == process.node.name ? chaos::served_relay(member) : std::string();
+                !url.empty())
+                out.push_back(std::move(url));
+    }
+    std::sort(out.begin(), out.end());
+    return out;
+}
+
+// Members of the own mesh are pinged, which also tells their clock; others get a message.
+std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair> pairs) {
+    std::vector<OpenContact> open;
+    for (const auto& [from, to] : pairs) {
+        const Process *one = find(from), *other = find(to);
+        NodeLine* line = one == nullptr || other == nullptr ? nullptr : line_to(from);
+        if (line == nullptr) {
+            open.push_back({std::nullopt, now()});
+            continue;
+        }
+        const bool is_near = one->node.mesh == other->node.mesh;
+        const object request =
+            is_near ? object{{"op", "ping"}, {"name", other->id}}
+                    : object{{"op", "send"}, {"name", to}, {"deadline_ms", base::in_ms(chaos::kContactMax)}};
+        open.push_back(line->begin(as_line(request), now()));
+    }
+    std::vector<chaos::Contact> out(pairs.size());
+    for (auto& contact : out)
+        contact.took = chaos::kContactMax;
+    const base::TimePoint end = now() + chaos::kContactMax;
+    while (true) {
+        std::vector<pollfd> waiting;
+        for (const OpenContact& one : open)
+            if (one.socket) waiting.push_back({one.socket->fd(), POLLIN, 0});
+        const auto left = base::in_ms(end - now());
+        if (waiting.empty() || left <= 0 || ::poll(waiting.data(), waiting.size(), static_cast<int>(left)) <= 0) break;
+        for (std::size_t i = 0; i < open.size(); ++i) {
+            if (!open[i].socket) continue;
+            auto line = open[i].socket->try_line();
+            if (line && !*line) continue;
+            const auto reply = line ? read_reply(**line) : tl::unexpected(line.error());
+            const bool is_sent = reply && reply->value.contains("ending");
+            const std::string ending = is_sent ? text_in(reply->value, "ending") : "";
+            // A closed mesh refuses most nodes of others: that, too, is an answer.
+            out[i].is_answered = reply && (!is_sent || ending == "acknowledged" || ending == "refused");
+            if (out[i].is_answered) {
+                out[i].took = std::chrono::microseconds(number_in(reply->value, is_sent ? "elapsed_us" : "rtt_us"));
+                if (has_number(reply->value, "clock_ahead_ms"))
+                    out[i].clock_ahead = std::chrono::milliseconds(integer_in(reply->value, "clock_ahead_ms"));
+            }
+            if (line) line_to(pairs[i].first)->give_back(std::move(*open[i].socket));
+            open[i].socket.reset();
+        }
+    }
+    return out;
+}
+
+base::Status ProcessCluster::supervise(const std::vector<std::string>& requests) {
+    if (requests.empty()) return {};
+    if (!is_supervised_)
+        return base::invalid("these nodes were not started by grapevine up, so nobody would start them again");
+    if (!holding_) {
+        auto supervisor = connect_supervisor(parsed_);
+        if (!supervisor) return tl::unexpected(supervisor.error());
+        supervisor->timeout = kSupervisorMax;
+        holding_ = std::move(*supervisor);
+    }
+    for (const std::string& request : requests)
+        if (const auto reply = holding_->ask(request); !reply) return tl::unexpected(reply.error());
+    return {};
+}
+
+// And undoes that right away, but nothing that other faults have done.
+base::Status ProcessCluster::supervise_for_now(const std::vector<std::string>& requests) {
+    std::optional<Respondent> others = std::exchange(holding_, std::nullopt);
+    const base::Status done = supervise(requests);
+    const base::Status released = release();
+    holding_ = std::move(others);
+    return done ? released : done;
+}
+
+base::Status ProcessCluster::release() {
+    if (!holding_) return {};
+    const auto reply = holding_->ask(encode(ReleaseRequest{}));
+    holding_.reset();
+    return reply ? base::Status{} : base::fail(reply.error().code, "grapevine up: " + reply.error().message);
+}
+
+// A node that has nothing to write does not notice a full disk. It soon writes its entry among the running nodes again
+// if that is old.
+void ProcessCluster::age_entries(const std::vector<std::string>& nodes) const {
+    const auto dir = io::registry_dir();
+    const auto long_ago = std::filesystem::file_time_type::clock::now() - 2 * io::kRecordAgeMax;
+    std::error_code ignored;
+    for (const std::string& node : nodes)
+        if (const Process* process = find(node); dir && process != nullptr)
+            std::filesystem::last_write_time(*dir / (process->id + ".json"), long_ago, ignored);
+}
+
+NodePorts ProcessCluster::ports() {
+    NodePorts out;
+    for (const Process& process : processes_)
+        if (const auto port = process.node.is_running ? line_to(process.node.name)->port() : std::nullopt)
+            out.emplace(process.node.name, *port);
+    return out;
+}
+
+base::Status ProcessCluster::apply(const chaos::Fault& fault) {
+    if (kernel_ && KernelFaults::covers(fault.primitive)) {
+        if (!relays().empty()) return base::invalid("--kernel: these nodes would go around the fault, through a relay");
+        return kernel_->apply(fault, ports());
+    }
+    std::vector<Known> everybody;
+    for (const Process& process : processes_)
+        if (process.node.is_running) everybody.push_back({process.node.name, process.id});
+    const auto server_of = [&](const std::string& relay) {
+        for (const Known& node : everybody)
+            if (const auto view = ask(node.name))
+                for (const chaos::Member& member : view->members)
+                    if (member.name == node.name && chaos::served_relay(member) == relay) return node.name;
+        return std::string();
+    };
+    const FaultRequests requests = requests_for(fault, everybody, server_of);
+    for (const NodeRequest& one : requests.nodes) {
+        const Process* process = find(one.node);
+        if (process == nullptr || !process->node.is_running)
+            return base::fail(base::ErrorCode::not_found,
+                              (one.node.empty() ? "the relay" : one.node) + ": does not run");
+    }
+    base::Status done = requests.ends_at_once ? supervise_for_now(requests.supervisor) : supervise(requests.supervisor);
+    for (const NodeRequest& one : requests.nodes) {
+        if (!done) break;
+        hurt_.push_back(one.node);
+        done = line_to(one.node)->begin_fault(one.request);
+    }
+    if (done && fault.primitive == chaos::Primitive::disk_full) age_entries(fault.targets);
+    if (!done) (void)revert();
+    return done;
+}
+
+base::Status ProcessCluster::revert() {
+    base::Status done = kernel_ ? kernel_->revert() : base::Status{};
+    if (const auto released = release(); !released) done = released;
+    for (const std::string& node : hurt_) {
+        const auto line = lines_.find(node);
+        if (line == lines_.end()) continue;
+        if (const auto ended = line->second.line->end_faults(); !ended && done) done = ended;
+    }
+    hurt_.clear();
+    return done;
+}
+
+std::optional<chaos::Usage> ProcessCluster::usage(const std::string& node) {
+    const Process* process = find(node);
+    if (process == nullptr || process->pid == 0) return std::nullopt;
+    const auto sample = sample_process(process->pid, now(), Detail::cheap);
+    if (!sample) return std::nullopt;
+    std::error_code error;
+    const std::filesystem::directory_iterator open("/proc/" + std::to_string(process->pid) + "/fd", error);
+    const auto descriptors = error ? 0 : std::distance(begin(open), end(open));
+    return chaos::Usage{sample->rss_kib * 1024, std::chrono::nanoseconds(sample->cpu_ns),
+                        static_cast<std::uint64_t>(descriptors)};
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,20 @@
+#pragma once
+
+// The flags that `collect` and `console` share: where to listen, where to keep what comes, and how much of it.
+
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "cli/toolkit/flags.hpp"
+#include "tools/console/collector/collector.hpp"
+
+namespace grapevine::apps {
+
+// --listen (with this default), --store (with this help), --max-size, --max-age. Both texts are constants.
+std::vector<cli::Flag> store_flags(std::string_view listen, std::string_view store_help);
+// `store` is the store's name in the state directory.
+base::Result<console::CollectorConfig> collector_options(const cli::Parsed& parsed, std::string_view listen,
+                                                         std::string_view store);
+
+}  // namespace grapevine::apps

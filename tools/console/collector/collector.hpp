@@ -1,0 +1,68 @@
+#pragma once
+
+// The collector receives OTLP/HTTP, keeps it in a bounded store, and answers queries about it.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/console/collector/collector_registry.hpp"
+#include "tools/console/collector/otlp_receiver.hpp"
+#include "tools/console/collector/store.hpp"
+#include "tools/console/http/http_server.hpp"
+
+namespace grapevine::console {
+
+struct CollectorConfig {
+    base::SocketAddr listen = base::SocketAddr::v4(127, 0, 0, 1, 4318);  // OTLP/HTTP's port.
+    std::filesystem::path directory;                                     // Of the store; made if absent.
+    StoreLimits store;
+    httpd::HttpLimits http;
+    std::string version;  // For /api/status.
+};
+
+// What else is served on the collector's port, and what it is told.
+struct CollectorGuests {
+    std::vector<httpd::HttpRoute> routes{};  // After the collector's own.
+    httpd::HttpPolicy policy{};
+    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Those that were stored.
+    std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Likewise.
+};
+
+class Collector {
+public:
+    static constexpr base::Duration kMaintainEvery = std::chrono::seconds(30);
+    static constexpr base::Duration kMaintainMore = std::chrono::milliseconds(50);  // While there is more to do.
+
+    // Takes the directory's lock, opens the store, listens, and enters the registry. `runtime` outlives it. Errors: the
+    // directory is another collector's (busy), the store's, the address is taken.
+    static base::Result<std::unique_ptr<Collector>> start(io::Runtime& runtime, const CollectorConfig& config);
+    // The same in two steps: what open() gives has its store, and listens once it is told to.
+    static base::Result<std::unique_ptr<Collector>> open(io::Runtime& runtime, const CollectorConfig& config);
+    virtual base::Status listen(CollectorGuests guests) = 0;
+    // Leaves the registry, closes the connections and the store.
+    virtual ~Collector() = default;
+    Collector(const Collector&) = delete;
+    Collector& operator=(const Collector&) = delete;
+
+    [[nodiscard]] virtual const CollectorRecord& record() const = 0;
+    // Counters by cause, and the store's size: what /api/status says.
+    [[nodiscard]] virtual boost::json::object status() = 0;
+    [[nodiscard]] virtual Store& store() = 0;
+    // Once it listens.
+    [[nodiscard]] virtual httpd::HttpServer& server() = 0;
+    [[nodiscard]] virtual const OtlpReceiver::Counters& received() const = 0;
+
+protected:
+    Collector() = default;
+};
+
+}  // namespace grapevine::console

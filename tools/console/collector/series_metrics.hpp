@@ -1,0 +1,20 @@
+#pragma once
+
+// Exposes the OTLP metrics in the store to Prometheus: the newest point of each series that was updated within
+// kSeriesFresh. `mesh.peers` becomes mesh_peers, and the name of a counter ends with _total. The labels are `mesh`,
+// `type` (the service name), `node`, `id` (the service instance) and the point's own attributes.
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "tools/console/collector/open_metrics.hpp"
+#include "tools/console/collector/store.hpp"
+
+namespace grapevine::console {
+
+inline constexpr base::Duration kSeriesFresh = std::chrono::minutes(5);  // As long as Prometheus shows a silent series.
+inline constexpr std::int64_t kSeriesMax = 20'000;                       // The newest; the others count as left out.
+
+// Errors: the store cannot be read, or not within the time of a query; what was read until then is there.
+base::Status add_series(OpenMetrics& out, Store& store, base::WallTime now);
+
+}  // namespace grapevine::console

@@ -1,0 +1,74 @@
+#pragma once
+
+// The server of the web console. It serves the collector, the state of the fabric (the *world*), its changes, the
+// actions and the pages, all on one port.
+//
+// It owns no processes. Its data arrives through input(), and after start_feed() also from the local nodes (feed.hpp).
+// The timeline and the audit log are kept in the collector's directory.
+
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/console/collector/collector.hpp"
+#include "tools/console/http/guard.hpp"
+#include "tools/console/http/static_files.hpp"
+#include "tools/console/supervisor_client.hpp"
+#include "tools/console/world/alert_notices.hpp"
+#include "tools/console/world/mesh_watcher.hpp"
+#include "tools/console/world/world_input.hpp"
+
+namespace grapevine::console {
+
+struct ConsoleConfig {
+    CollectorConfig collector;
+    httpd::Access access = httpd::Access::full;
+    std::string token;
+    std::string fabric = "default";
+    std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links there; empty: none.
+    std::string certificate_file, key_file;  // Of TLS, which is needed on another address than loopback.
+    std::vector<std::string> hosts;          // Names that a request's Host may have.
+    httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
+};
+
+class Console {
+public:
+    static constexpr base::Duration kFlushAfter = std::chrono::milliseconds(200);
+    static constexpr base::Duration kFlushAgain = std::chrono::seconds(5);  // After the store refused.
+
+    // Opens the store and listens. `runtime` and `supervisor` outlive it. Errors: another address than loopback without
+    // TLS or without a token; as Collector::start().
+    static base::Result<std::unique_ptr<Console>> start(io::Runtime& runtime, ConsoleConfig config,
+                                                        SupervisorClient& supervisor);
+    // Keeps what it knows and closes all.
+    virtual ~Console() = default;
+    Console(const Console&) = delete;
+    Console& operator=(const Console&) = delete;
+
+    // Follows the nodes that run here, and tells of which meshes they are, also when they are others. Error: the
+    // registry cannot be watched.
+    using MeshesHere = std::function<void(const std::set<std::string>& meshes)>;
+    virtual base::Status start_feed(MeshesHere meshes) = 0;
+    // The console has a node of its own, until lose_own(): meshes of which none runs here are watched by `watcher`.
+    // Without they are unknown. After start_feed().
+    virtual void set_own(const base::EndpointId& self, MeshWatcher& watcher) = 0;
+    virtual void lose_own() = 0;
+    // Calls `tell` for each alert that stands or will begin, and when it ends.
+    virtual void on_alert(std::function<void(const AlertNotice& notice)> tell) = 0;
+    // Whoever puts something in calls changed() afterwards.
+    [[nodiscard]] virtual WorldInput& input() = 0;
+    virtual void changed() = 0;
+    [[nodiscard]] virtual Moment moment() const = 0;
+
+    [[nodiscard]] virtual const CollectorRecord& record() const = 0;
+
+protected:
+    Console() = default;
+};
+
+}  // namespace grapevine::console

@@ -1,0 +1,83 @@
+#pragma once
+
+// The GET routes below /api: the world, its changes, the timeline, and a node's own answers
+// (docs/design/0003-console.md).
+
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/console/actions.hpp"
+#include "tools/console/collector/store.hpp"
+#include "tools/console/http/http_server.hpp"
+#include "tools/console/supervisor_client.hpp"
+#include "tools/console/world/node_asker.hpp"
+#include "tools/console/world/world.hpp"
+#include "tools/console/world/world_json.hpp"
+
+namespace grapevine::console {
+
+class ConsoleApi {
+public:
+    static constexpr std::size_t kEventsMax = 1000;
+    static constexpr std::size_t kLogLinesMax = 1000;
+    static constexpr std::size_t kLinksMax = 16'384;  // Of one mesh or node; more are counted as left out.
+    // Browsers that ask for a world without its overlay within so long get the same one, and go on from its version.
+    // After a restart, all of them ask at once.
+    static constexpr base::Duration kSnapshotKept = std::chrono::milliseconds(500);
+
+    // What it asks; all of it outlives this, and this the routes.
+    struct Parts {
+        const World& world;
+        Store& store;
+        NodeAsker& asker;
+        SupervisorClient& supervisor;
+        std::function<Moment()> moment;
+        std::function<ConsoleFacts()> facts;
+        std::function<std::optional<std::filesystem::path>(const base::EndpointId&)> data_dir;
+        std::function<void()> attend;          // Somebody looks.
+        std::function<void()> flush_timeline;  // So that the store has all of it.
+        std::function<void(httpd::HttpExchange, std::optional<Version>, Overlay)> open_live;
+        std::function<std::string()> metrics;        // OpenMetrics.
+        std::function<std::string()> why_not_ready;  // Empty if it is.
+        Reply reply;
+    };
+
+    explicit ConsoleApi(Parts parts) : parts_(std::move(parts)) {}
+    ConsoleApi(const ConsoleApi&) = delete;
+    ConsoleApi& operator=(const ConsoleApi&) = delete;
+
+    std::vector<httpd::HttpRoute> routes();
+
+private:
+    httpd::HttpResponse world(const httpd::HttpRequest& request);
+    httpd::HttpResponse links(const httpd::HttpRequest& request);
+    httpd::HttpResponse world_at(const httpd::HttpRequest& request);
+    httpd::HttpResponse live(const httpd::HttpRequest& request);
+    httpd::HttpResponse timeline(const httpd::HttpRequest& request);
+    httpd::HttpResponse messages(const httpd::HttpRequest& request);
+    httpd::HttpResponse node(const httpd::HttpRequest& request);
+    httpd::HttpResponse node_row(const base::EndpointId& id, const httpd::HttpRequest& request);
+    [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
+    httpd::HttpResponse node_log(const base::EndpointId& id, const httpd::HttpRequest& request);
+    httpd::HttpResponse pair(const httpd::HttpRequest& request);
+    void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, boost::json::object body);
+    httpd::HttpResponse topics(const httpd::HttpRequest& request);
+    httpd::HttpResponse experiments();
+    httpd::HttpResponse ready();
+
+    struct Snapshot {
+        base::TimePoint made;
+        httpd::HttpResponse response;
+    };
+
+    Parts parts_;
+    std::optional<Snapshot> snapshot_;
+};
+
+// The schema of the API, as it is built in.
+std::string_view openapi_text();
+
+}  // namespace grapevine::console

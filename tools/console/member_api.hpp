@@ -1,0 +1,34 @@
+#pragma once
+
+// The members of a closed mesh, through a node on this machine: GET /api/members lists them, and POST /api/members
+// invites, withdraws or removes. The node decides what is allowed. Each change is in the audit log, without the token.
+
+#include <functional>
+#include <vector>
+
+#include "platform/log/audit_log.hpp"
+#include "tools/console/console_api.hpp"
+
+namespace grapevine::console {
+
+class MemberApi {
+public:
+    // All of it outlives this, and this the routes.
+    MemberApi(ConsoleApi::Parts parts, io::AuditLog& audit) : parts_(std::move(parts)), audit_(audit) {}
+    MemberApi(const MemberApi&) = delete;
+    MemberApi& operator=(const MemberApi&) = delete;
+
+    std::vector<httpd::HttpRoute> routes();
+
+private:
+    using Outcome = std::function<void(const boost::json::object* answer, const std::string& error)>;
+
+    httpd::HttpResponse change(const httpd::HttpRequest& request);
+    // Passes `asked` on to the node that the request's parameter names.
+    httpd::HttpResponse ask(const httpd::HttpRequest& request, const boost::json::object& asked, Outcome outcome);
+
+    ConsoleApi::Parts parts_;
+    io::AuditLog& audit_;
+};
+
+}  // namespace grapevine::console

@@ -1,0 +1,98 @@
+#pragma once
+
+// Connects the console to the supervisor of `grapevine up` (docs/supervisor.md). It feeds the supervisor's `watch` and
+// `list` into the world, and turns actions into its operations.
+//
+// Rules
+//  1. It uses the supervisor in the given directory, or else this user's only one
+//     (host/control/supervisor_registry.hpp). If there are several it uses none, and why_not() says so.
+//  2. A supervisor that was given or seen before, and is missing, is shown as a source that is down. It is looked for
+//     again with a backoff from kRetryFirst to kRetryMax.
+//  3. At most kAsksMax operations are in flight; more fail as busy. The supervisor answers within 30 s.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "host/control/control_ask.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/console/supervisor_client.hpp"
+#include "tools/console/world/world_input.hpp"
+
+namespace grapevine::console {
+
+// A row of `list`, or a line of `watch`, as a process of the world; nothing if it is neither.
+std::optional<ProcessFact> decode_process(const boost::json::object& object);
+// A line of `watch` about a fault, a soak or tests; nothing if it is none.
+std::optional<ExperimentFact> decode_experiment_news(const boost::json::object& object);
+
+class SupervisorSocket : public SupervisorClient {
+public:
+    static constexpr base::Duration kRetryFirst = std::chrono::milliseconds(250);
+    static constexpr base::Duration kRetryMax = std::chrono::seconds(5);
+    static constexpr base::Duration kRetryMaxGiven = std::chrono::seconds(1);  // It is about to come, or has ended.
+    static constexpr base::Duration kAnswerWithin = std::chrono::seconds(35);
+    static constexpr std::size_t kAsksMax = 32;
+
+    // Where the world is told, and who is called when it was.
+    struct Told {
+        WorldInput* input = nullptr;
+        std::function<Moment()> moment;
+        std::function<void()> changed;
+    };
+
+    // `directory` empty: the only one.
+    SupervisorSocket(io::Runtime& runtime, std::filesystem::path directory)
+        : runtime_(runtime), given_(std::move(directory)) {}
+    ~SupervisorSocket() override;
+    SupervisorSocket(const SupervisorSocket&) = delete;
+    SupervisorSocket& operator=(const SupervisorSocket&) = delete;
+
+    // Begins to look for it.
+    void start(Told told);
+
+    [[nodiscard]] bool present() const override { return open_; }
+    [[nodiscard]] std::string why_not() const override { return open_ ? std::string{} : why_not_; }
+    void spawn(const SpawnSpec& spec, Done done) override;
+    void act(NodeAction action, const std::string& node, Done done) override;
+    void bootstrap(const std::vector<MeshSpec>& meshes, Done done) override;
+    void log(const std::string& node, std::uint64_t lines, Done done) override;
+    void experiments(Done done) override;
+    void experiment(const boost::json::object& asked, Done done) override;
+    void stop_experiment(Done done) override;
+
+private:
+    void connect();
+    [[nodiscard]] base::Result<std::filesystem::path> find() const;
+    void lose(const std::string& why);
+    void on_readable();
+    bool on_line(std::string_view line);
+    void tell(const boost::json::object& process);
+    void ask(const boost::json::object& request, const Done& done);
+    void close();
+
+    io::Runtime& runtime_;
+    std::filesystem::path given_;
+    Told told_;
+    std::filesystem::path directory_;
+    std::optional<io::ControlClient> client_;
+    std::optional<io::WatchId> watch_;
+    std::optional<io::TaskId> retry_;
+    base::Duration retry_after_ = kRetryFirst;
+    bool open_ = false;
+    bool expected_ = false;
+    std::string why_not_ = "not looked for yet";
+    std::map<std::uint64_t, std::unique_ptr<io::ControlAsk>> asks_;
+    std::uint64_t next_ask_ = 1;
+};
+
+}  // namespace grapevine::console

@@ -1,0 +1,269 @@
+#include "tools/console/world/feed.hpp"
+
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <set>
+#include <utility>
+
+#include "host/control/json.hpp"
+#include "host/files/data_dir.hpp"
+#include "tools/console/world/node_replies.hpp"
+
+namespace grapevine::console {
+namespace {
+
+constexpr std::uint32_t kRegistryChanges = IN_CREATE | IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE;
+
+bool is_issue(const boost::json::object& event) {
+    const auto kind = io::string_member(event, "event");
+    return kind == "issue_began" || kind == "issue_ended";
+}
+
+}  // namespace
+
+Feed::Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> changed)
+    : runtime_(runtime), world_(world), changed_(std::move(changed)) {}
+
+Feed::~Feed() {
+    if (watch_) runtime_.unwatch(*watch_);
+    for (const auto& task : {scan_, refresh_})
+        if (task) runtime_.cancel(*task);
+}
+
+base::Status Feed::start() {
+    auto directory = io::registry_dir();
+    if (!directory) return tl::unexpected(directory.error());
+    registry_ = std::move(*directory);
+    inotify_ = io::Fd(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+    if (!inotify_.valid() || ::inotify_add_watch(inotify_.get(), registry_.c_str(), kRegistryChanges) < 0)
+        return tl::unexpected(io::system_error("registry '" + registry_.string() + "'", "watch", errno));
+    const auto watch = runtime_.watch(inotify_.get(), [this] {
+        std::array<char, 4096> waste{};
+        while (::read(inotify_.get(), waste.data(), waste.size()) > 0) {
+        }
+        scan_soon();
+    });
+    if (!watch) return tl::unexpected(watch.error());
+    watch_ = *watch;
+    starting_ = true;
+    scan();
+    refresh();
+    return {};
+}
+
+void Feed::scan_soon() {
+    if (!scan_) {
+        scan_ = runtime_.at(runtime_.now() + kScanDelay, base::Duration::zero(), [this] {
+            scan_.reset();
+            scan();
+        });
+    }
+}
+
+// Who is there now; who is not any more has ended.
+void Feed::scan() {
+    std::map<Id, io::NodeRecord> present;
+    for (io::NodeRecord& record : io::NodeRegistry(registry_).list())
+        if (const auto id = Id::parse(record.id)) present.emplace(*id, std::move(record));
+    // A node that answers runs, even if a cleaner or a full disk has taken its entry.
+    for (const auto& [id, node] : nodes_)
+        if (node.follower->is_open()) present.emplace(id, node.record);
+    std::set<std::string> meshes;
+    for (auto it = nodes_.begin(); it != nodes_.end();) {
+        const auto still = present.find(it->first);
+        if (still != present.end() && still->second.pid == it->second.record.pid) {
+            ++it;
+            continue;
+        }
+        meshes.insert(it->second.record.mesh);
+        forget_unheard(it->second);
+        const Id id = it->first;
+        const bool tidy = !io::has_node_record(it->second.record.data_dir);  // Who crashes leaves it behind.
+        it = nodes_.erase(it);
+        world_.on_viewer_lost(id, tidy ? WorldInput::Loss::left : WorldInput::Loss::ended, moment());
+    }
+    std::erase_if(meshes, [&](const std::string& mesh) {
+        const bool gone =
+            std::none_of(present.begin(), present.end(), [&](const auto& entry) { return entry.second.mesh == mesh; });
+        if (gone)  // No source any more; what it means for the mesh, the world says.
+            world_.on_source_gone("mesh " + mesh, moment());
+        return gone;
+    });
+    if (on_meshes_) {
+        std::set<std::string> here;
+        for (const auto& [id, record] : present)
+            here.insert(record.mesh);
+        on_meshes_(std::move(here));
+    }
+    left_out_ = 0;
+    for (auto& [id, record] : present) {
+        if (nodes_.contains(id)) continue;
+        if (nodes_.size() >= kNodesMax) {
+            ++left_out_;
+            continue;
+        }
+        meshes.insert(record.mesh);
+        follow(id, std::move(record));
+    }
+    for (const std::string& mesh : meshes)
+        tell_source(mesh);
+    tell_start();
+    changed_();
+}
+
+void Feed::follow(const Id& id, io::NodeRecord record) {
+    Node& node = nodes_[id];
+    const std::filesystem::path directory = record.data_dir;
+    node.record = std::move(record);
+    node.follower = std::make_unique<io::NodeFollower>(
+        runtime_, directory,
+        io::NodeFollower::Handlers{[this, id] { on_opened(id); },
+                                   [this, id](const boost::json::object& event) { on_event(id, event); },
+                                   [this, id](Query question, std::string_view line) { on_answer(id, question, line); },
+                                   [this, id](const base::Error& error) { on_lost(id, error); }},
+        kRetryMax);
+}
+
+void Feed::on_opened(const Id& id) {
+    Node& node = nodes_.at(id);
+    forget_unheard(node);
+    world_.on_viewer(id, node.record.mesh, moment());
+    node.follower->ask(Query::status);
+    node.follower->ask(Query::directory);
+    tell_source(node.record.mesh);
+    tell_start();
+    changed_();
+}
+
+void Feed::on_event(const Id& id, const boost::json::object& object) {
+    Node& node = nodes_.at(id);
+    const auto event = decode_event(object);
+    const bool speaks = speaker(node.record.mesh) == id;
+    if (!event) {
+        if (is_issue(object))
+            node.follower->ask(Query::status);
+        else if (speaks)  // "updated", most of all.
+            node.follower->ask_later(Query::directory, looked() ? kRowsEvery : kRowsIdle);
+        return;
+    }
+    world_.on_event(id, *event, moment());
+    if (node.follower->is_asking(Query::directory))
+        node.follower->ask(Query::directory);  // The answer may be older than this.
+    if (event->kind == MeshEvent::Kind::neighbor_up || event->kind == MeshEvent::Kind::neighbor_down)
+        node.follower->ask(Query::status);
+    if (speaks && event->kind == MeshEvent::Kind::joined) node.follower->ask_later(Query::directory, kRowsSoon);
+    changed_();
+}
+
+void Feed::on_answer(const Id& id, Query question, std::string_view line) {
+    if (question == Query::directory) {
+        if (const auto rows = decode_directory(line, runtime_.now())) world_.on_directory(id, *rows, moment());
+    } else if (const auto neighbors = decode_neighbors(line)) {
+        world_.on_neighbors(id, *neighbors, moment());
+        if (const auto load = decode_load(line)) world_.on_load(id, *load, moment());
+        if (const auto issues = decode_issues(line)) world_.on_issues(id, *issues, moment());
+    }
+    changed_();
+}
+
+// Whether its process is gone, the registry tells.
+void Feed::on_lost(const Id& id, const base::Error&) {
+    Node& node = nodes_.at(id);
+    node.lost_at = node.lost_at.value_or(runtime_.now());
+    tell_unheard(node);
+    const std::string mesh = node.record.mesh;
+    world_.on_viewer_lost(id, WorldInput::Loss::silent, moment());
+    scan_soon();
+    if (const auto next = speaker(mesh)) nodes_.at(*next).follower->ask(Query::directory);
+    tell_source(mesh);
+    tell_start();
+    changed_();
+}
+
+// Until each node that was there at the start has answered, or is a source that is down.
+void Feed::tell_start() {
+    if (!starting_) return;
+    const auto unheard = std::count_if(nodes_.begin(), nodes_.end(), [](const auto& entry) {
+        return !entry.second.unheard && !entry.second.follower->is_open();
+    });
+    starting_ = unheard > 0;
+    world_.on_unheard(static_cast<std::size_t>(unheard));
+}
+
+void Feed::tell_unheard(Node& node) {
+    if (node.unheard || !node.lost_at || runtime_.now() - *node.lost_at < kUnheardAfter) return;
+    node.unheard = true;
+    world_.on_source("node " + node.record.name, SourceState::down,
+                     "it runs on this machine and does not answer: how it is, is unknown", moment());
+}
+
+void Feed::forget_unheard(Node& node) {
+    node.lost_at.reset();
+    if (std::exchange(node.unheard, false)) world_.on_source_gone("node " + node.record.name, moment());
+}
+
+std::optional<base::EndpointId> Feed::speaker(const std::string& mesh) const {
+    std::optional<Id> best;
+    for (const auto& [id, node] : nodes_) {
+        if (node.record.mesh != mesh || !node.follower->is_open()) continue;
+        if (id == self_) return id;
+        const bool gateway = node.record.type == "gateway";
+        if (!best || (gateway && nodes_.at(*best).record.type != "gateway")) best = id;
+    }
+    return best;
+}
+
+void Feed::tell_source(const std::string& mesh) {
+    const auto open = std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& entry) {
+        return entry.second.record.mesh == mesh && entry.second.follower->is_open();
+    });
+    const auto present = std::count_if(nodes_.begin(), nodes_.end(),
+                                       [&](const auto& entry) { return entry.second.record.mesh == mesh; });
+    const std::string source = "mesh " + mesh;
+    if (open == 0) {
+        world_.on_source(source, SourceState::down, "none of its nodes on this machine answers", moment());
+        return;
+    }
+    const bool own = nodes_.contains(self_) && nodes_.at(self_).record.mesh == mesh;
+    world_.on_source(source, SourceState::up,
+                     std::string(own ? "by gossip, as a member; " : "") + "asked of " + std::to_string(open) + " of " +
+                         std::to_string(present) + " nodes on this machine" +
+                         (left_out_ > 0 ? "; " + std::to_string(left_out_) + " are too many and left out" : ""),
+                     moment());
+}
+
+bool Feed::looked() const {
+    return looked_ && runtime_.now() - *looked_ < kLooked;
+}
+
+void Feed::attend() {
+    const bool before = looked();
+    looked_ = runtime_.now();
+    if (!before && refresh_) {
+        runtime_.cancel(*refresh_);
+        refresh();
+    }
+}
+
+void Feed::refresh() {
+    std::set<std::string> asked;
+    for (const auto& [id, node] : nodes_) {
+        if (looked()) node.follower->ask(Query::status);
+        if (asked.insert(node.record.mesh).second) {
+            if (const auto speaks = speaker(node.record.mesh)) nodes_.at(*speaks).follower->ask(Query::directory);
+        }
+    }
+    const base::Duration every = looked() ? kRefreshEvery : kRowsIdle;
+    refresh_ = runtime_.at(runtime_.now() + every, every / 4, [this] { refresh(); });
+}
+
+std::optional<std::filesystem::path> Feed::data_dir(const base::EndpointId& id) const {
+    const auto it = nodes_.find(id);
+    return it == nodes_.end() ? std::nullopt : std::optional<std::filesystem::path>(it->second.record.data_dir);
+}
+
+}  // namespace grapevine::console

@@ -1,0 +1,64 @@
+#pragma once
+
+// Sends several requests to the control sockets of local nodes, and returns the answers together. For example, a node's
+// page needs its `status`, `ledger` and `network`, and another node's `why`. The answer to a request that fails or
+// times out is null.
+//
+// At most kAsksMax batches of kQueriesMax requests are in flight; more fail as busy.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "host/control/control_ask.hpp"
+#include "platform/loop/process_ledger.hpp"
+#include "platform/loop/runtime.hpp"
+
+namespace grapevine::console {
+
+class NodeAsker {
+public:
+    static constexpr base::Duration kDeadline = std::chrono::seconds(3);
+    static constexpr std::size_t kAsksMax = 32;
+    static constexpr std::size_t kQueriesMax = 4;
+
+    struct Query {
+        std::string member;   // Of the answer.
+        std::string request;  // The line.
+        std::filesystem::path data_dir;
+        base::Duration deadline = kDeadline;
+    };
+    // `errors` says of each answer that is null why it is.
+    using Done = std::function<void(const boost::json::object& answers, const boost::json::object& errors)>;
+
+    explicit NodeAsker(io::Runtime& runtime) : runtime_(runtime) {}
+    NodeAsker(const NodeAsker&) = delete;
+    NodeAsker& operator=(const NodeAsker&) = delete;
+
+    // `done` follows in a later turn, once. Error: busy; it is not called then.
+    base::Status ask(const std::vector<Query>& questions, Done done);
+
+private:
+    struct Job {
+        std::size_t open = 0;
+        boost::json::object answers, errors;
+        std::vector<std::unique_ptr<io::ControlAsk>> asks;
+        Done done;
+    };
+    void finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line);
+
+    io::Runtime& runtime_;
+    io::ConnectionRoom room_{kAsksMax * kQueriesMax};
+    std::map<std::uint64_t, Job> jobs_;
+    std::uint64_t next_ = 1;
+};
+
+}  // namespace grapevine::console

@@ -1,0 +1,33 @@
+#pragma once
+
+// Decodes the answers and events of control sockets (docs/control-socket.md) for the world. Unknown members are
+// ignored. A row without an id, a name or a mesh is an error.
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "tools/console/world/world_input.hpp"
+
+namespace grapevine::console {
+
+inline constexpr std::size_t kRowsOfAnswerMax = 16'384;
+inline constexpr std::size_t kIssuesOfAnswerMax = 128;
+inline constexpr std::size_t kIssueTextMax = 2048;
+inline constexpr std::size_t kIdsOfRowMax = 64;  // Neighbours, accusers, addresses; what is beyond is left out.
+
+// The answer to {"op":"ls"}, whose ages count back from `now`.
+base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, base::TimePoint now);
+// The neighbours in the answer to {"op":"status"}.
+base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line);
+// The node's issues in the same answer; none where it says nothing of its health, as an older one.
+base::Result<std::vector<IssueFact>> decode_issues(std::string_view line);
+// Its load in the same answer; nothing where it says none, as an older one.
+std::optional<LoadFact> decode_load(std::string_view line);
+// A line of `watch`; nothing for one that does not concern the world.
+std::optional<MeshEvent> decode_event(const boost::json::object& object);
+
+}  // namespace grapevine::console

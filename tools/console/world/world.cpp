@@ -1,0 +1,442 @@
+#include "tools/console/world/world.hpp"
+
+#include <algorithm>
+
+namespace grapevine::console {
+namespace {
+
+bool is_drawn_state(NodeState state) {
+    return state == NodeState::member || state == NodeState::suspected;
+}
+
+// One that has ended has no health, even if its mesh does not know that yet.
+std::size_t count_health_unknown(const NodeRow* row) {
+    return row != nullptr && is_drawn_state(row->state) && !row->health_known && row->process != ProcessState::ended
+               ? 1
+               : 0;
+}
+
+}  // namespace
+
+World::World(Version first, const Moment& at) : version_(first), first_(first), began_(at.wall), past_(at.wall) {
+    tidied_ = at.now;
+    split_checked_ = at.now;
+}
+
+bool World::reaches(Version version) const {
+    return version >= first_ && version <= version_ && nodes_.reaches(version) && links_.reaches(version) &&
+           meshes_.reaches(version) && sources_.reaches(version) && alerts_.reaches(version);
+}
+
+void World::on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) {
+    const MeshRow* mesh = name.starts_with("mesh ") ? meshes_.find(name.substr(5)) : nullptr;
+    if (state == SourceState::down && mesh != nullptr && mesh->over)
+        return on_source_gone(name, at);  // Nobody is to tell.
+    const SourceRow* row = sources_.find(name);
+    if (row != nullptr && row->state == state && row->text == text) return;
+    const bool same = row != nullptr && row->state == state;
+    const std::uint64_t since = same ? row->since_unix_ms : at.wall.unix_ms;
+    sources_.change(name, next()) = {state, since, text};
+    if (state == SourceState::down)
+        set_alert("source_down", name, Severity::unknown, name + ": " + text, at);
+    else
+        clear_alert("source_down", name);
+}
+
+void World::on_own_certificate(Severity severity, const std::string& problem, const Moment& at) {
+    if (problem.empty())
+        clear_alert("certificate_expiring", "console");
+    else
+        set_alert("certificate_expiring", "console", severity, "console: " + problem, at);
+}
+
+void World::on_unheard(std::size_t nodes) {
+    if (std::exchange(unheard_, nodes) != nodes) next();
+}
+
+void World::on_source_gone(const std::string& name, const Moment&) {
+    sources_.erase(name, next());
+    clear_alert("source_down", name);
+}
+
+bool World::add_view(const Id& viewer, const std::string& mesh, Seat seat) {
+    if (!views_.contains(viewer) && views_.size() >= kViewersMax) {
+        ++counters_.viewers_refused;
+        return false;
+    }
+    View& view = views_[viewer];
+    view.mesh = mesh;
+    view.seat = seat;
+    return true;
+}
+
+void World::on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) {
+    if (!add_view(gateway, mesh, Seat::elsewhere)) return;
+    refresh(gateway, at);
+    settle_links(at);
+    refresh_mesh(mesh, at);
+}
+
+void World::on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) {
+    if (!add_view(viewer, mesh, Seat::here)) return;
+    Info& info = infos_[viewer];
+    const ProcessState process = info.process;
+    if (process == ProcessState::none || process == ProcessState::starting || process == ProcessState::ended) {
+        info.ended.clear();  // Somebody else than the supervisor may have started it again.
+        info.end_was_asked = false;
+        set_process(viewer, ProcessState::ready, at);
+    }
+    refresh(viewer, at);
+    relink(viewer, at);
+    settle_links(at);
+    refresh_mesh(mesh, at);
+}
+
+void World::on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) {
+    if (loss != Loss::silent && infos_.contains(viewer)) {
+        set_process(viewer, ProcessState::ended, at);
+        infos_[viewer].removal = loss == Loss::left ? Removal::left : infos_[viewer].removal;
+        refresh(viewer, at);
+    }
+    const auto it = views_.find(viewer);
+    if (it == views_.end()) {
+        relink(viewer, at);
+        settle_links(at);
+        refresh_unknown_mesh(viewer, at);
+        return;
+    }
+    View view = std::move(it->second);
+    views_.erase(it);
+    set_issues(viewer, {}, view.issues, at);
+    for (const auto& [id, accusers] : view.members)
+        refresh(id, at);
+    refresh(viewer, at);
+    relink(viewer, at);
+    settle_links(at);
+    refresh_mesh(view.mesh, at);
+    split_dirty_.emplace(view.mesh, at.now);
+}
+
+void World::on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) {
+    const auto it = views_.find(viewer);
+    if (it == views_.end()) return;
+    View& view = it->second;
+    std::map<Id, std::vector<Id>> before = std::exchange(view.members, {});
+    const bool first = !std::exchange(view.known, true);
+    for (const DirectoryRow& row : rows)
+        if (row.digest.mesh == view.mesh && view.members.size() < kNodesMax)
+            view.members.emplace(row.id, row.suspected_by);
+    if (before.size() != view.members.size() ||
+        !std::equal(before.begin(), before.end(), view.members.begin(),
+                    [](const auto& a, const auto& b) { return a.first == b.first; })) {
+        split_dirty_.emplace(view.mesh, at.now);
+    }
+    for (const DirectoryRow& row : rows) {
+        if (!view.members.contains(row.id)) {
+            if (row.digest.mesh == view.mesh) refuse_node(at);
+            continue;
+        }
+        if (!before.contains(row.id)) infos_[row.id].removal = Removal::none;
+        learn(row, viewer, at);
+        before.erase(row.id);
+    }
+    for (const auto& [id, accusers] : before)
+        refresh(id, at);
+    settle_links(at);
+    if (first) refresh_mesh(view.mesh, at);
+}
+
+void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) {
+    const auto it = views_.find(viewer);
+    if (it == views_.end() || !it->second.known || row.digest.mesh != it->second.mesh) return;
+    auto& members = it->second.members;
+    const auto [member, added] = members.insert_or_assign(row.id, row.suspected_by);
+    if (added && members.size() > kNodesMax) {
+        members.erase(member);
+        refuse_node(at);
+        return;
+    }
+    if (added) {
+        infos_[row.id].removal = Removal::none;
+        split_dirty_.emplace(it->second.mesh, at.now);
+    }
+    learn(row, viewer, at);
+    settle_links(at);
+}
+
+// The row of the larger sequence wins.
+void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
+    const NodeRow* known = nodes_.find(row.id);
+    if (known == nullptr && nodes_.size() >= kNodesMax) {
+        refuse_node(at);
+        infos_.erase(row.id);
+        return;
+    }
+    const bool newer = known == nullptr || known->digest.sequence < row.digest.sequence ||
+                       known->digest.started_unix_ms < row.digest.started_unix_ms;
+    if (newer) {
+        NodeRow fresh = known != nullptr ? *known : NodeRow{};
+        fresh.digest = row.digest;
+        fresh.digest.source = viewer;
+        if (fresh.digest.neighbors.size() > kNeighborsMax) fresh.digest.neighbors.resize(kNeighborsMax);
+        if (known == nullptr || !keep_answer(row.id, known->digest, fresh.digest, at))
+            remember_load(row.id, row.digest, at);
+        put(row.id, std::move(fresh), at);
+    }
+    refresh(row.id, at);
+    if (newer) {
+        relink(row.id, at);
+        tell_arrival(row, viewer, at);
+    } else if (infos_[row.id].missed) {
+        tell_arrival(row, viewer, at);  // After a partition it may be back with the digest that it had.
+    }
+}
+
+bool World::mesh_known(const std::string& mesh) const {
+    return std::any_of(views_.begin(), views_.end(),
+                       [&](const auto& entry) { return entry.second.known && entry.second.mesh == mesh; });
+}
+
+NodeState World::state_of(const Id& id, const std::string& mesh, const Info& info, std::vector<Id>& accusers) const {
+    bool held = false;
+    std::size_t others = 0, others_hold = 0;  // Directories besides its own.
+    for (const auto& [viewer, view] : views_) {
+        if (!view.known || view.mesh != mesh) continue;
+        others += viewer != id ? 1U : 0U;
+        if (const auto it = view.members.find(id); it != view.members.end()) {
+            held = true;
+            others_hold += viewer != id ? 1U : 0U;
+            accusers.insert(accusers.end(), it->second.begin(), it->second.end());
+        }
+    }
+    std::sort(accusers.begin(), accusers.end());
+    accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
+    if (held && (others_hold == 0 || others_hold * 2 < others) && info.removal == Removal::died) {
+        accusers = info.buried_by;  // It may hang, or be cut off.
+        return NodeState::suspected;
+    }
+    if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
+    switch (info.removal) {
+        case Removal::died: return NodeState::dead;
+        case Removal::left: return NodeState::left;
+        default: return NodeState::unknown;
+    }
+}
+
+// What is derived of a node's row, anew.
+void World::refresh(const Id& id, const Moment& at) {
+    const NodeRow* known = nodes_.find(id);
+    if (known == nullptr) return;
+    const Info& info = infos_[id];
+    NodeRow row = *known;
+    row.suspected_by.clear();
+    row.state = state_of(id, row.digest.mesh, info, row.suspected_by);
+    if (row.state == NodeState::dead) row.suspected_by = info.buried_by;
+    row.process = info.process;
+    row.supervised = info.supervised;
+    row.ended = info.ended;
+    row.end_was_asked = info.end_was_asked;
+    const auto view = views_.find(id);
+    const bool can_be_asked = view != views_.end() && view->second.seat == Seat::here;
+    if (can_be_asked || !is_drawn_state(row.state)) drop_export(id, at);
+    row.health_known = can_be_asked || exports_.contains(id);
+    row.here = can_be_asked || (info.process != ProcessState::none && info.process != ProcessState::ended);
+    row.peers =
+        view != views_.end() && view->second.neighbors ? view->second.neighbors->size() : row.digest.neighbors.size();
+    if (row.state != known->state) {
+        row.since_unix_ms = at.wall.unix_ms;
+        infos_[id].since = at.now;
+    }
+    const bool redraw = is_drawn_state(row.state) != is_drawn_state(known->state);
+    put(id, std::move(row), at);
+    if (redraw) redrawn_.insert(id);
+}
+
+void World::put(const Id& id, NodeRow row, const Moment& at) {
+    const NodeRow* known = nodes_.find(id);
+    if (known != nullptr && *known == row) return;
+    if (known == nullptr) {
+        row.since_unix_ms = row.since_unix_ms != 0 ? row.since_unix_ms : at.wall.unix_ms;
+        infos_[id].since = at.now;
+        past_.replaced(id, std::nullopt, at.wall);
+    } else if (NodeBrief before = brief_of(*known); before != brief_of(row)) {
+        past_.replaced(id, std::move(before), at.wall);
+    }
+    ++counters_.changes;
+    health_unknown_ = health_unknown_ - count_health_unknown(known) + count_health_unknown(&row);
+    count_mesh(known, &row, at);
+    judge(id, &row, at);
+    nodes_.change(id, next()) = std::move(row);
+}
+
+void World::refuse_node(const Moment& at) {
+    ++counters_.nodes_refused;
+    set_alert("too_many_nodes", "console", Severity::unknown,
+              "the fabric has more than " + std::to_string(kNodesMax) + " nodes, and this console shows only so many",
+              at);
+}
+
+void World::drop_node(const Id& id, const Moment& at) {
+    const NodeRow* row = nodes_.find(id);
+    past_.replaced(id, brief_of(*row), at.wall);
+    count_mesh(row, nullptr, at);
+    judge(id, nullptr, at);
+    const std::vector<Id> said = set_said(id, {});
+    nodes_.erase(id, next());
+    infos_.erase(id);
+    for (const Id& other : said)
+        update_link(id, other, at);
+    redrawn_.insert(id);
+}
+
+void World::count_mesh(const NodeRow* before, const NodeRow* after, const Moment& at) {
+    for (const NodeRow* row : {before, after}) {
+        if (row == nullptr || (before != nullptr && after != nullptr && before->state == after->state &&
+                               before->digest.mesh == after->digest.mesh)) {
+            continue;
+        }
+        const MeshRow* known = meshes_.find(row->digest.mesh);
+        MeshRow mesh = known != nullptr ? *known : MeshRow{};
+        mesh.since_unix_ms = known != nullptr ? mesh.since_unix_ms : at.wall.unix_ms;
+        std::size_t& count = row->state == NodeState::suspected ? mesh.suspected : mesh.members;
+        if (row->state == NodeState::member || row->state == NodeState::suspected)
+            count = row == before ? count - 1 : count + 1;
+        put_mesh(row->digest.mesh, mesh);
+    }
+}
+
+void World::put_mesh(const std::string& mesh, const MeshRow& row) {
+    const MeshRow* known = meshes_.find(mesh);
+    if (known == nullptr || *known != row) meshes_.change(mesh, next()) = row;
+}
+
+// Whether each of its nodes has left, or was ended on request.
+bool World::is_over(const std::string& mesh) const {
+    bool any = false;
+    bool all = true;
+    nodes_.each([&](const Id&, const NodeRow& node) {
+        if (node.digest.mesh == mesh) {
+            any = true;
+            all = all && (node.state == NodeState::left || node.end_was_asked);
+        }
+    });
+    const MeshRow* row = meshes_.find(mesh);
+    return any ? all : row != nullptr && row->over;  // Rows go after a while.
+}
+
+// Whether anything is known of it changed, or how many know.
+void World::refresh_mesh(const std::string& mesh, const Moment& at) {
+    const MeshRow* known = meshes_.find(mesh);
+    MeshRow row = known != nullptr ? *known : MeshRow{};
+    row.viewers = static_cast<std::size_t>(std::count_if(views_.begin(), views_.end(), [&](const auto& entry) {
+        return entry.second.known && entry.second.mesh == mesh;
+    }));
+    const bool over = row.viewers == 0 && is_over(mesh);
+    const bool changed = known == nullptr || row.known != (row.viewers > 0) || row.over != over;
+    row.known = row.viewers > 0;
+    row.over = over;
+    row.since_unix_ms = changed ? at.wall.unix_ms : row.since_unix_ms;
+    const bool was_known = known != nullptr;
+    put_mesh(mesh, row);
+    if (row.over) on_source_gone("mesh " + mesh, at);
+    if (!row.known && !row.over && was_known) {
+        set_alert("mesh_unknown", mesh, Severity::unknown, "nothing is known of " + mesh + ": no node of it answers",
+                  at);
+    } else {
+        clear_alert("mesh_unknown", mesh);
+    }
+}
+
+bool World::on_alert_seen(const std::string& alert, const Moment& at) {
+    const AlertRow* known = alerts_.find(alert);
+    if (known != nullptr && known->seen_unix_ms == 0) {
+        AlertRow row = *known;
+        row.seen_unix_ms = at.wall.unix_ms;
+        alerts_.change(alert, next()) = std::move(row);
+    }
+    return known != nullptr;
+}
+
+void World::on_note(TimelineEvent event, const Moment& at) {
+    timeline_.add(std::move(event), at);
+}
+
+void World::on_message(MessageSample sample, const Moment& at) {
+    ++counters_.messages;
+    count_flow(sample, at);
+    if (!sampling_.take(kSampleRate, at.now)) {
+        ++counters_.samples_left_out;
+        return;
+    }
+    sample.seq = ++last_sample_;
+    samples_.push_back(std::move(sample));
+    if (samples_.size() > kSamplesMax) samples_.pop_front();
+}
+
+std::vector<MessageSample> World::samples_after(std::uint64_t seq) const {
+    const auto first =
+        std::partition_point(samples_.begin(), samples_.end(), [&](const auto& sample) { return sample.seq <= seq; });
+    return {first, samples_.end()};
+}
+
+std::optional<PastWorld> World::at(std::uint64_t unix_ms) const {
+    if (unix_ms < past_.since_unix_ms()) return std::nullopt;
+    PastWorld out;
+    nodes_.each([&](const Id& id, const NodeRow& row) { out.nodes.emplace(id, brief_of(row)); });
+    links_.each([&](const LinkId& id, const LinkRow& row) { out.links.emplace(id, row); });
+    past_.undo(unix_ms, out);
+    return out;
+}
+
+void World::tidy(const Moment& at) {
+    tidied_ = at.now;
+    std::vector<Id> old;
+    std::vector<Id> unshown;  // Of whom only a process was ever heard.
+    for (const auto& [id, info] : infos_) {
+        const NodeRow* row = nodes_.find(id);
+        if (row == nullptr && !views_.contains(id)) unshown.push_back(id);
+        if (row != nullptr && row->process == ProcessState::starting) judge(id, row, at);
+        if (const auto exported = exports_.find(id);
+            exported != exports_.end() && exported->second.came + kExportFresh <= at.now) {
+            drop_export(id, at);
+            refresh(id, at);
+        }
+        const bool missing = row != nullptr && is_down(*row) && row->supervised && !row->end_was_asked;
+        if (row == nullptr || row->state == NodeState::member || row->state == NodeState::suspected || missing)
+            continue;
+        const base::Duration shown = row->state == NodeState::unknown ? kUnknownShown : kGoneShown;
+        if (!row->here && info.since + shown <= at.now) old.push_back(id);
+    }
+    std::set<std::string> meshes;
+    for (const Id& id : old) {
+        meshes.insert(nodes_.find(id)->digest.mesh);
+        drop_node(id, at);
+    }
+    for (const std::string& mesh : meshes)
+        if (const MeshRow* row = meshes_.find(mesh); row != nullptr && !row->known) refresh_mesh(mesh, at);
+    if (nodes_.size() < kNodesMax) clear_alert("too_many_nodes", "console");
+    for (const Id& id : unshown)
+        infos_.erase(id);
+    settle_links(at);
+}
+
+void World::on_deadline(const Moment& at) {
+    if (!split_dirty_.empty() || !differ_since_.empty()) check_splits(at);
+    if (flows_step_ && *flows_step_ + kFlowStep <= at.now) step_flows(at);
+    if (tidied_ + kTidyEvery <= at.now) tidy(at);
+}
+
+std::optional<base::TimePoint> World::next_deadline() const {
+    std::optional<base::TimePoint> next;
+    if (nodes_.size() > 0) next = tidied_ + kTidyEvery;
+    if (!split_dirty_.empty()) next = base::earliest(next, split_checked_ + kSplitEvery);
+    for (const auto& [mesh, since] : differ_since_) {
+        const MeshRow* row = meshes_.find(mesh);
+        if (row == nullptr || !row->split)
+            next = base::earliest(next, std::max(since + kSplitAfter, split_checked_ + kSplitEvery));
+    }
+    if (flows_step_) next = base::earliest(next, *flows_step_ + kFlowStep);
+    return next;
+}
+
+}  // namespace grapevine::console

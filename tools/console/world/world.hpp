@@ -1,0 +1,269 @@
+#pragma once
+
+// The *world* is the state that the console shows: versioned rows of nodes, links and meshes, the timeline, samples of
+// messages, and alerts. It is sans-IO.
+//
+// Rules
+//  1. A node's row comes from its newest digest. The node is a member while any known directory of its mesh holds it.
+//     It is suspected if a directory has accusers of it, or if most others say that it died. If no directory holds it,
+//     the last one that dropped it decides whether it is dead, has left or is unknown.
+//  2. If no directory of a mesh is known, the mesh is unknown, and so are its nodes that were not dead or gone before.
+//  3. A link is reported by its ends (said_by): by the neighbour table of a node that can be asked, and by the digest
+//     of any other running node. It is drawn while both ends are. Its eagerness is known if both ends can be asked, and
+//     its path if one can. It is relayed if either end says so.
+//  4. Alerts are derived from the state, and end with their cause. A stop that an operator requested is only
+//     information. Directories of one mesh that disagree for kSplitAfter indicate a partition.
+//  5. The bounds are kNodesMax nodes (an alert reports more), kNeighborsMax links per node, kFlowsMax flows, and
+//     kSamplesMax samples at kSampleRate. The row of a departed node is removed after kGoneShown, and that of an
+//     unknown one after kUnknownShown.
+//  6. The timeline reports one join for each incarnation, at its first digest. It reports none for nodes that started
+//     before the console.
+//  7. Versions start at `first`, so that they differ from those of an earlier run of the console.
+//  8. An idle node sends no new digest, so the load of a node that can be asked comes from its answers. For
+//     kAnswerFresh, a digest of the same incarnation does not replace it.
+//  9. A flow is the traced messages between two nodes in the last minute. Between meshes every flow is a link; within a
+//     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
+//     A kFlowStep in which all messages of one direction arrived clears the failures of that direction.
+// 10. The health of a node is known if it can be asked, or for kExportFresh after it exported its issues.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/token_bucket.hpp"
+#include "tools/console/collector/timeline.hpp"
+#include "tools/console/world/change_table.hpp"
+#include "tools/console/world/past.hpp"
+#include "tools/console/world/world_input.hpp"
+#include "tools/console/world/world_types.hpp"
+
+namespace grapevine::console {
+
+class World : public WorldInput {
+public:
+    static constexpr std::size_t kNodesMax = 16'384;
+    static constexpr std::size_t kNeighborsMax = 64;
+    static constexpr std::size_t kViewersMax = 1024;
+    static constexpr std::size_t kAlertsMax = 4096;
+    static constexpr std::size_t kFlowsMax = 1024;
+    static constexpr std::size_t kSamplesMax = 500;
+    static constexpr std::size_t kExperimentNewsMax = 500;  // A browser that opens later asks for all.
+    static constexpr std::size_t kLoadsMax = 60;            // Of a node: some ten minutes.
+    static constexpr base::RateLimit kSampleRate{50, 50};
+    static constexpr base::Duration kSplitAfter = std::chrono::seconds(10);
+    static constexpr base::Duration kSplitEvery = std::chrono::seconds(1);
+    static constexpr base::Duration kFlowStep = std::chrono::seconds(10);  // Six of them are the minute that counts.
+    static constexpr base::Duration kGoneShown = std::chrono::minutes(10);
+    static constexpr base::Duration kUnknownShown = std::chrono::hours(1);
+    static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // More is an alert.
+    static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
+    static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
+    static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
+    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);    // All of its directory is here.
+
+    struct Counters {
+        std::uint64_t changes = 0;
+        std::uint64_t nodes_refused = 0, viewers_refused = 0, alerts_refused = 0, flows_refused = 0;
+        std::uint64_t messages = 0, samples_left_out = 0;
+    };
+
+    World(Version first, const Moment& at);
+
+    void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) override;
+    void on_source_gone(const std::string& name, const Moment& at) override;
+    // What is wrong with the console's own certificate; empty: nothing.
+    void on_own_certificate(Severity severity, const std::string& problem, const Moment& at);
+    void on_unheard(std::size_t nodes) override;
+    void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) override;
+    void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) override;
+    void on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) override;
+    void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) override;
+    void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) override;
+    void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) override;
+    void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) override;
+    void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) override;
+    void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) override;
+    void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) override;
+    void on_process(const ProcessFact& process, const Moment& at) override;
+    void on_message(MessageSample sample, const Moment& at) override;
+    void on_experiment(const ExperimentFact& fact, const Moment& at) override;
+    void on_note(TimelineEvent event, const Moment& at) override;
+    bool on_alert_seen(const std::string& alert, const Moment& at) override;
+
+    void on_deadline(const Moment& at);
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+    // Of the newest change.
+    [[nodiscard]] Version version() const { return version_; }
+    // Whether what changed after `version` can be told; otherwise all must be asked for anew.
+    [[nodiscard]] bool reaches(Version version) const;
+    [[nodiscard]] const ChangeTable<base::EndpointId, NodeRow>& nodes() const { return nodes_; }
+    [[nodiscard]] const ChangeTable<LinkId, LinkRow>& links() const { return links_; }
+    [[nodiscard]] const ChangeTable<std::string, MeshRow>& meshes() const { return meshes_; }
+    [[nodiscard]] const ChangeTable<std::string, SourceRow>& sources() const { return sources_; }
+    [[nodiscard]] const ChangeTable<std::string, AlertRow>& alerts() const { return alerts_; }
+    [[nodiscard]] Timeline& timeline() { return timeline_; }
+    [[nodiscard]] const Timeline& timeline() const { return timeline_; }
+    // Oldest first, those after `seq`.
+    [[nodiscard]] std::vector<MessageSample> samples_after(std::uint64_t seq) const;
+    // Calls `tell(id, points)` for each node, points oldest first, at most kLoadsMax.
+    template <typename Tell>
+    void each_history(Tell tell) const {
+        for (const auto& [id, info] : infos_)
+            if (!info.loads.empty()) tell(id, info.loads);
+    }
+    [[nodiscard]] std::uint64_t last_sample() const { return last_sample_; }
+    // News of experiments as JSON, oldest first, those after `seq`; at most the last kExperimentNewsMax.
+    [[nodiscard]] std::vector<std::string> experiment_news_after(std::uint64_t seq) const;
+    [[nodiscard]] std::uint64_t last_experiment_news() const { return last_experiment_news_; }
+    // Nothing for a moment before what is kept.
+    [[nodiscard]] std::optional<PastWorld> at(std::uint64_t unix_ms) const;
+    [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
+    // Nodes on this machine that are asked for the first time and have not answered yet.
+    [[nodiscard]] std::size_t unheard() const { return unheard_; }
+    // Members whose health is not known.
+    [[nodiscard]] std::size_t health_unknown() const { return health_unknown_; }
+    [[nodiscard]] const Counters& counters() const { return counters_; }
+
+private:
+    using Id = base::EndpointId;
+    enum class Removal : std::uint8_t { none, died, left, other };
+
+    enum class Seat : std::uint8_t { here, elsewhere };
+
+    using Issues = std::set<std::pair<std::string, std::string>>;  // The alerts of a node: kind and subject.
+    struct Export {
+        base::TimePoint came;
+        Issues issues;
+    };
+
+    // A directory as one node has it.
+    struct View {
+        std::string mesh;
+        Seat seat = Seat::here;
+        bool known = false;
+        std::map<Id, std::vector<Id>> members;  // With their accusers.
+        std::optional<std::map<Id, NeighborFact>> neighbors;
+        Issues issues;
+    };
+    struct Info {
+        Removal removal = Removal::none;
+        ProcessState process = ProcessState::none;
+        base::TimePoint process_since{};
+        bool supervised = false;
+        std::string ended;  // How.
+        bool end_was_asked = false;
+        std::vector<Id> buried_by;              // Who accused it when it died.
+        std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose beginning was told.
+        std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
+        std::deque<LoadPoint> loads;
+        std::optional<base::TimePoint> answered;  // With its load.
+        std::vector<Id> said;                     // Neighbours by its own report, sorted.
+        std::uint64_t ended_with = 0;  // The sequence of its digest when its process ended: that one says nothing more.
+        base::TimePoint since{};
+    };
+    struct Flow {
+        using Steps = std::array<std::uint32_t, 6>;  // Messages in each kFlowStep, the newest last.
+        Steps from_a{}, from_b{}, failed_from_a{}, failed_from_b{};
+        base::TimePoint began{};
+        bool within_mesh = false;
+    };
+
+    Version next() { return version_ = version_ + 1; }
+    // world.cpp
+    [[nodiscard]] bool add_view(const Id& viewer, const std::string& mesh, Seat seat);
+    void learn(const DirectoryRow& row, const Id& viewer, const Moment& at);
+    void tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment& at);
+    void refresh(const Id& id, const Moment& at);
+    void put(const Id& id, NodeRow row, const Moment& at);
+    void drop_node(const Id& id, const Moment& at);
+    void refuse_node(const Moment& at);
+    [[nodiscard]] NodeState state_of(const Id& id, const std::string& mesh, const Info& info,
+                                     std::vector<Id>& accusers) const;
+    [[nodiscard]] bool mesh_known(const std::string& mesh) const;
+    [[nodiscard]] bool is_over(const std::string& mesh) const;
+    void refresh_mesh(const std::string& mesh, const Moment& at);
+    void count_mesh(const NodeRow* before, const NodeRow* after, const Moment& at);
+    void put_mesh(const std::string& mesh, const MeshRow& row);
+    void tidy(const Moment& at);
+    // world_loads.cpp
+    [[nodiscard]] bool keep_answer(const Id& id, const Digest& known, Digest& fresh, const Moment& at);
+    void remember_load(const Id& id, const Digest& digest, const Moment& at);
+    // world_processes.cpp
+    void set_process(const Id& id, ProcessState state, const Moment& at);
+    void show_unheard(const Id& id, const ProcessFact& process, const Moment& at);
+    void refresh_unknown_mesh(const Id& of, const Moment& at);
+    // world_links.cpp
+    void relink(const Id& id, const Moment& at);
+    std::vector<Id> set_said(const Id& id, const std::vector<Id>& neighbors);
+    void update_link(const Id& one, const Id& other, const Moment& at);
+    void settle_links(const Moment& at);
+    [[nodiscard]] bool drawn(const Id& id) const;
+    [[nodiscard]] bool says(const Id& id, const Id& other) const;
+    [[nodiscard]] Eager eager_of(const LinkId& link) const;
+    [[nodiscard]] std::optional<LinkPath> path_of(const LinkId& link) const;
+    void tell_path(const LinkId& link, const LinkRow& row, const Moment& at);
+    void put_link(const LinkId& id, const std::optional<LinkRow>& row, const Moment& at);
+    // world_flows.cpp
+    void count_flow(const MessageSample& message, const Moment& at);
+    [[nodiscard]] std::optional<Id> receiver_of(const Id& from, const MessageSample& message) const;
+    [[nodiscard]] std::optional<LinkRow> row_of_flow(const LinkId& id, const Flow& flow, const Moment& at) const;
+    void step_flows(const Moment& at);
+    // world_events.cpp
+    void tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
+    void apply(const MeshEvent& event, View& view, const Moment& at);
+    void tell_invariant(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
+    // world_experiments.cpp
+    [[nodiscard]] std::string id_named(const std::string& name) const;
+    void end_fault(const Moment& at);
+    // world_alerts.cpp
+    void judge(const Id& id, const NodeRow* row, const Moment& at);
+    void set_issues(const Id& id, std::span<const IssueFact> issues, Issues& standing, const Moment& at);
+    void drop_export(const Id& id, const Moment& at);
+    void set_alert(const std::string& kind, const std::string& subject, Severity severity, const std::string& text,
+                   const Moment& at);
+    void clear_alert(const std::string& kind, const std::string& subject);
+    void check_splits(const Moment& at);
+    void check_split(const std::string& mesh, base::TimePoint since);
+
+    Version version_;
+    Version first_;
+    base::WallTime began_;
+    ChangeTable<Id, NodeRow> nodes_;
+    ChangeTable<LinkId, LinkRow> links_;
+    ChangeTable<std::string, MeshRow> meshes_;
+    ChangeTable<std::string, SourceRow> sources_;
+    ChangeTable<std::string, AlertRow> alerts_;
+    std::size_t unheard_ = 0;
+    std::size_t health_unknown_ = 0;
+    Timeline timeline_;
+    Past past_;
+    std::map<Id, View> views_;
+    std::map<Id, Info> infos_;
+    std::map<Id, Export> exports_;       // Only of members that cannot be asked.
+    std::set<std::pair<Id, Id>> named_;  // Who is named as a neighbour, and by whom: Info::said the other way round.
+    std::map<LinkId, Flow> flows_;
+    std::optional<base::TimePoint> flows_step_;
+    std::map<std::string, base::TimePoint> split_dirty_;  // Since when it is to be looked at.
+    std::set<Id> redrawn_;                                // Whose links are to be looked at anew.
+    std::map<std::string, base::TimePoint> differ_since_;
+    base::TimePoint split_checked_{};
+    base::TimePoint tidied_{};
+    std::deque<MessageSample> samples_;
+    std::uint64_t last_sample_ = 0;
+    base::TokenBucket sampling_;
+    std::deque<std::string> experiment_news_;
+    std::uint64_t last_experiment_news_ = 0;
+    std::optional<TimelineEvent> fault_;  // That is at work.
+    Counters counters_;
+};
+
+}  // namespace grapevine::console

@@ -1,0 +1,127 @@
+#pragma once
+
+// The inputs of the world. The feed calls them with data from real nodes, and tests with made-up data.
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "tools/console/world/world_types.hpp"
+
+namespace grapevine::console {
+
+// A row of a node's directory.
+struct DirectoryRow {
+    base::EndpointId id;
+    Digest digest;
+    std::vector<base::EndpointId> suspected_by;
+};
+
+struct NeighborFact {
+    base::EndpointId id;
+    bool eager = false;
+    std::optional<LinkPath> path{};
+    friend bool operator==(const NeighborFact&, const NeighborFact&) = default;
+};
+
+// What a node uses now, by its own report.
+struct LoadFact {
+    Load load;
+    std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this incarnation.
+};
+
+// Something that is wrong with a node, by its own report (docs/health.md).
+struct IssueFact {
+    std::string code;
+    std::string subject;
+    Severity severity = Severity::warning;
+    std::string text;
+};
+
+// What a node said as it happened (docs/control-socket.md, `watch`).
+struct MeshEvent {
+    enum class Kind : std::uint8_t {
+        joined,
+        left,
+        died,
+        stale,
+        expelled,
+        unlisted,  // By the gateway through which its mesh is watched.
+        suspected,
+        refuted,
+        neighbor_up,
+        neighbor_down,
+        mesh_appeared,
+        mesh_gone,
+        invariant_broken,
+        invariant_kept
+    };
+    Kind kind = Kind::joined;
+    base::EndpointId id{};  // Whom it is about; of invariants and meshes nobody.
+    std::string name;
+    std::vector<base::EndpointId> who{};  // Accusers.
+    std::string detail{};                 // A reason, an invariant, a mesh.
+};
+
+// A process of the supervisor's.
+struct ProcessFact {
+    std::string name;
+    std::string mesh;
+    std::string id;  // Empty until it was ready once.
+    ProcessState state = ProcessState::none;
+    std::string event{};  // "spawn", "ready", ...; empty: it is told as it is, not as it changes.
+    std::string text{};   // How it ended.
+    bool asked = false;   // Somebody asked for its end.
+    std::string type{};
+    std::uint64_t ended_ago_ms = 0;  // Once it has.
+};
+
+// What the supervisor tells of a fault, a soak or named tests at work.
+struct ExperimentFact {
+    std::string json;   // {"run":{...},"news":{...}} for browsers, as it came.
+    std::string event;  // Of `news`: "applied", "reverted", ...; empty: only the run has changed.
+    std::vector<std::string> faults{}, targets{};  // Of "applied": as text; names of nodes, or URLs of relays.
+    bool is_control = false;                       // Nothing was done.
+    bool is_over = false;
+};
+
+class WorldInput {
+public:
+    virtual ~WorldInput() = default;
+
+    // Where knowledge comes from: "supervisor", "nodes here", ...
+    virtual void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) = 0;
+    virtual void on_source_gone(const std::string& name, const Moment& at) = 0;
+    // So many nodes on this machine were there when it was first looked at, and have not answered yet.
+    virtual void on_unheard(std::size_t nodes) = 0;
+    // A node whose control socket can be asked, of this mesh.
+    virtual void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) = 0;
+    // A gateway elsewhere that tells of its mesh; it is one viewer until it is lost.
+    virtual void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) = 0;
+    // It is not heard any more. ended: its process is gone, so that nothing is expected of it; left: in good order.
+    enum class Loss : std::uint8_t { silent, ended, left };
+    virtual void on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) = 0;
+    // The whole directory of a viewer.
+    virtual void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) = 0;
+    // One row of it, new or changed.
+    virtual void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) = 0;
+    // All overlay neighbours of a viewer.
+    virtual void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) = 0;
+    virtual void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) = 0;
+    // All that is wrong with a viewer.
+    virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
+    // The same of any node, from the metrics that it exports. A viewer's own answers count instead.
+    virtual void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) = 0;
+    virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
+    virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
+    // A message that has its outcome. It counts for a flow, and may become a sample.
+    virtual void on_message(MessageSample sample, const Moment& at) = 0;
+    virtual void on_experiment(const ExperimentFact& fact, const Moment& at) = 0;
+    // Something that the user did here.
+    virtual void on_note(TimelineEvent event, const Moment& at) = 0;
+    // The user knows of this alert. False: there is none.
+    virtual bool on_alert_seen(const std::string& alert, const Moment& at) = 0;
+};
+
+}  // namespace grapevine::console

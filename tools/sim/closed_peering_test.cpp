@@ -1,0 +1,136 @@
+// Two closed meshes that have peered, and a false gateway, on whole nodes.
+
+#include "services/fabric/core/duty.hpp"
+#include "tools/sim/closed_testing.hpp"
+
+namespace grapevine::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+class Peerings : public ClosedMeshTest {
+protected:
+    // Of the mesh of `issuer`, with that of the gateway `other`.
+    void peer(std::size_t issuer, std::size_t other, std::vector<std::string> types) {
+        const wire::Peering peering{
+            *world.spec(other).mesh, 0, w.authority_of(other).id(), {std::move(types)}, {world.addr(other)}};
+        ASSERT_TRUE(w.on(issuer, [&](auto& all, auto now) { return all.issuing.peer(peering, now); }));
+    }
+    void serve(std::size_t node) {
+        ASSERT_EQ(w.on(node, [&](auto& all, auto now) { return all.delivery.serve("", {}, now); }),
+                  base::Admitted::yes);
+    }
+    // Who gets a message of `sender` to this name.
+    std::optional<std::size_t> receiver(std::size_t sender, const std::string& name) {
+        std::optional<std::size_t> got;
+        world.on_event([&](std::size_t node, const stack::Event& event) {
+            if (stack::report_in<delivery::Handle>(event) != nullptr) got = node;
+        });
+        delivery::Submission message;
+        message.target.name = name;
+        EXPECT_TRUE(w.on(sender, [&](auto& all, auto now) { return all.delivery.submit(message, now); }));
+        w.run_for(12s);
+        world.on_event({});
+        return got;
+    }
+    void link_backbones(std::size_t gateway, std::size_t seed) {
+        world.installed(gateway).fabric_seeds = {world.addr(seed)};
+        restart(gateway);
+    }
+
+    std::size_t office = w.init("office", "gateway", w.usual_limits());
+};
+
+TEST_F(Peerings, OnlyTheTypesThatWereNamedMayVisit) {
+    const std::size_t db = member(hub, "db"), app = member(office, "app"), kiosk = member(office, "kiosk");
+    serve(db);
+    serve(app);
+    peer(hub, office, {"app"});
+    peer(office, hub, {"gateway"});
+    w.run_for(kSoon);
+    EXPECT_EQ(receiver(app, "home.db"), db);
+    EXPECT_EQ(receiver(kiosk, "home.db"), std::nullopt);
+    EXPECT_EQ(receiver(db, "office.app"), std::nullopt);
+    ASSERT_TRUE(w.on(hub, [&](auto& all, auto now) { return all.issuing.peer({"office", 0, {}, {}, {}}, now); }));
+    w.run_for(1s);
+    EXPECT_EQ(receiver(app, "home.db"), std::nullopt);
+}
+
+TEST_F(Peerings, ANodeThatItsOwnMeshHasRemovedCannotVisit) {
+    const std::size_t db = member(hub, "db"), before = member(office, "app"), after = member(office, "app");
+    ASSERT_TRUE(remove(office, before));
+    peer(hub, office, {});
+    peer(office, hub, {});
+    w.run_for(20s);
+    serve(db);
+    ASSERT_EQ(receiver(after, "home.db"), db);
+    ASSERT_TRUE(remove(office, after));
+    w.run_for(2s);
+    for (const std::size_t node : {before, after}) {
+        admission::Gatekeeper& gatekeeper = w.services(db).admission.state().gatekeeper();
+        const auto decision = gatekeeper.judge(
+            {id(node), admission::Use::visitor, "app", w.saved_ticket(node), "office"}, world.now(), world.wall());
+        ASSERT_TRUE(std::holds_alternative<admission::Denial>(decision));
+        EXPECT_EQ(std::get<admission::Denial>(decision).cause, admission::Cause::revoked);
+    }
+}
+
+TEST_F(Peerings, AFalseGatewayThatCameFirstLosesTheName) {
+    const std::size_t impostor = w.init("office", "gateway", w.usual_limits());
+    link_backbones(impostor, hub);
+    const std::size_t fake = member(impostor, "app"), app = member(office, "app"), sender = member(hub);
+    serve(fake);
+    serve(app);
+    peer(impostor, hub, {});
+    peer(office, hub, {});
+    w.run_for(20s);
+    const auto believed = [&] { return w.services(hub).lookup.backbone().table().authorities_of("office"); };
+    ASSERT_EQ(believed(), std::vector{w.authority_of(impostor).id()});
+    ASSERT_EQ(receiver(sender, "office.app"), fake);
+
+    peer(hub, office, {});
+    w.run_for(kSoon);
+    EXPECT_EQ(believed(), std::vector{w.authority_of(office).id()});
+    EXPECT_EQ(receiver(sender, "office.app"), app);
+    serve(sender);
+    EXPECT_EQ(receiver(fake, "home.worker"), std::nullopt) << "nor can it visit under that name";
+    restart(hub);
+    w.run_for(90s);
+    EXPECT_EQ(believed(), std::vector{w.authority_of(office).id()});
+}
+
+TEST_F(Peerings, ASummaryThatDoesNotHoldIsNotPassedOn) {
+    link_backbones(office, hub);
+    w.run_for(20s);
+    Campaign campaign{find_attack("false-meshes"), "home", {world.addr(hub)}, {}};
+    const std::size_t liar = world.add_hostile(campaign, base::SocketAddr::v4(198, 51, 100, 1, 4000));
+    HostilePeer& peer = *world.hostile(liar);
+    world.network().block(liar, office);
+    const auto say = [&](std::optional<base::EndpointId> authority) {
+        const wire::Summary lie{1,
+                                "default",
+                                authority ? "bank" : "shop",
+                                {authority ? 1U : 2U},
+                                {{peer.key.id(), {peer.address}}},
+                                {},
+                                authority,
+                                authority ? base::Bytes{1} : base::Bytes()};
+        if (HostileLink* link = peer.link_to(campaign.nodes[0], true, world.now()))
+            peer.say(*link, fabric::backbone_topic("default"),
+                     wire::encode(gossip_of(wire::sign(peer.key, lie).envelope)));
+        world.turn(liar);
+        w.run_for(2s);
+    };
+    const auto refused_by = [&](std::size_t node) {
+        return w.services(node).lookup.backbone().counters()[fabric::Refusal::not_admitted];
+    };
+    say({});  // It only dials.
+    say(id(liar));
+    EXPECT_EQ(refused_by(hub), 1U);
+    EXPECT_EQ(refused_by(office), 0U);
+    say({});
+    EXPECT_TRUE(w.services(office).lookup.backbone().table().meshes().contains("shop")) << "one that holds gets there";
+}
+
+}  // namespace
+}  // namespace grapevine::sim

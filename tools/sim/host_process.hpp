@@ -1,0 +1,70 @@
+#pragma once
+
+// A node on a machine of a StackWorld: what its user has installed, and its process. The process has the same deciding
+// parts as io::Host and the library around it.
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "host/stack/admission_health.hpp"
+#include "host/stack/mesh_health.hpp"
+#include "host/stack/relay_plan.hpp"
+#include "host/stack/stack.hpp"
+#include "host/stack/state/saved_state.hpp"
+#include "net/relay/relay_client.hpp"
+#include "tools/sim/disk.hpp"
+
+namespace grapevine::sim {
+
+// Changes count from the next start.
+struct Installation {
+    std::optional<Disk> disk;
+    stack::AdmissionSettings admission;                   // Mesh and type are those of the NodeSpec.
+    base::Bytes application;                              // Made from a token; shown while there is no ticket.
+    std::vector<wire::EndpointAddr> seeds, fabric_seeds;  // Besides NodeSpec::seeds.
+    std::optional<std::vector<wire::RelayUrl>> relays;    // Absent: all that no node serves.
+    bool serves_relay = false;
+    std::vector<base::SocketAddr> advertise;
+    services::topics::Config topics;
+    std::string start_error;  // Why the last start has failed; empty if it has not.
+};
+
+struct RelayConnection {
+    std::optional<std::size_t> host;  // Of the relay, while it is connected.
+    std::uint64_t number = 0;         // The relay sends to the newest connection of a key.
+    std::size_t path_version = 0;     // Changes if the relay or a router on the way restarts.
+    base::TimePoint used_at, answered_at, admitted_at;
+    bool has_worked = false;
+    relay::RelayBackoff backoff;
+    std::deque<std::pair<base::TimePoint, std::function<void()>>> waiting;  // Datagrams, until it is connected.
+};
+
+struct HostProcess {
+    HostProcess(const stack::Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger,
+                std::vector<wire::RelayUrl> named_relays, base::TimePoint now)
+        : stack(config, key, rng, ledger),
+          plan(stack, std::move(named_relays), now),
+          admission_health(stack, health, config.mesh ? config.mesh->mesh : "") {}
+
+    stack::Stack stack;
+    stack::RelayPlan plan;
+    telemetry::HealthBoard health;
+    stack::MeshHealth mesh_health;
+    stack::AdmissionHealth admission_health;
+    std::optional<stack::StateWriter> state;
+
+    std::map<wire::RelayUrl, RelayConnection> relays;
+    std::vector<wire::RelayUrl> reached_at;
+    base::TimePoint refresh_at;
+    std::uint64_t bytes_relayed = 0;  // For others.
+
+    std::deque<services::topics::DiskOp> disk_queue;
+    std::deque<stack::Event> early_events;  // From before the event logs were open.
+    bool has_left = false;
+};
+
+}  // namespace grapevine::sim

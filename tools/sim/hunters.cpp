@@ -1,0 +1,170 @@
+#include "tools/sim/hunters.hpp"
+
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <sstream>
+
+#include "base/encoding.hpp"
+#include "tools/sim/expected_failures.hpp"
+#include "tools/sim/workload_case.hpp"
+#include "tools/sim/workload_search.hpp"
+
+namespace grapevine::sim {
+
+namespace {
+
+constexpr char kEndOfCatch = '\x04';  // No line that is printed has it.
+
+bool write_case(const std::string& path, const WorkloadCase& what) {
+    std::ofstream file(path, std::ios::binary);
+    file << to_text(what) << std::flush;
+    return file.good();
+}
+
+class SeedHunter {
+public:
+    explicit SeedHunter(const HuntCommand& command) : command_(command) {}
+
+    Catch hunt(std::uint64_t seed) {
+        WorkloadOptions options;
+        options.seed = seed;
+        options.operations = command_.operations;
+        const WorkloadReport report = try_workload(options, command_.run);
+        Catch one;
+        const auto lived = std::chrono::duration_cast<std::chrono::milliseconds>(report.simulated).count();
+        one.done = {1, report.operations, report.faults, 0, static_cast<std::uint64_t>(lived) * report.nodes, seed + 1};
+        if (report.findings.empty() || expected_failure(report) != nullptr) return one;
+        one.done.failed = 1;
+        const std::string& finding = report.findings.front();
+        const auto [known, is_new] = known_.try_emplace(kind_of(finding), seed);
+        one.text = is_new ? tell(options, report) : repeat(seed, finding, known->second);
+        return one;
+    }
+
+private:
+    [[nodiscard]] std::string repeat(std::uint64_t seed, const std::string& finding, std::uint64_t first) const {
+        const std::string command = "grapevine sim workload --seed " + std::to_string(seed) + " --operations " +
+                                    std::to_string(command_.operations);
+        if (command_.output == Output::json)
+            return "{\"seed\": " + std::to_string(seed) + ", \"finding\": " + quote(finding) + ", \"replay\": \"" +
+                   command + "\"}\n";
+        return "seed " + std::to_string(seed) + " FAILED as seed " + std::to_string(first) +
+               " did\n  replay: " + command + "\n";
+    }
+
+    [[nodiscard]] std::string tell(const WorkloadOptions& options, const WorkloadReport& report) const {
+        const std::string& finding = report.findings.front();
+        const std::string path = command_.folder + "/seed-" + std::to_string(options.seed) + ".toml";
+        (void)write_case(path, make_case(options, finding));  // In case somebody ends this before it is small.
+        const WorkloadCase small = make_case(shrink_workload(options, finding, command_.run), finding);
+        const bool is_written = write_case(path, small);
+        const WorkloadReport again = run_workload_twice(small.options, command_.run);
+        const std::string command = "grapevine sim workload --case " + path;
+        std::ostringstream text;
+        if (command_.output == Output::json) {
+            text << "{\"seed\": " << options.seed << ", \"finding\": " << quote(finding)
+                 << ", \"operations\": " << again.done.size()
+                 << ", \"repeats\": " << (again.findings.empty() ? "false" : "true")
+                 << ", \"replay\": " << quote(command) << "}\n";
+            return text.str();
+        }
+        text << "seed " << options.seed << " FAILED\n";
+        for (const std::string& line : again.findings.empty() ? report.findings : again.findings)
+            text << "  " << base::printable(line, line.size()) << "\n";
+        if (again.findings.empty()) text << "  it does not happen each time\n";
+        text << "  it needs " << again.done.size() << " of " << report.done.size() << " operations, and " << again.nodes
+             << " of " << report.nodes << " nodes:\n";
+        for (const std::string& line : again.done)
+            text << "    " << base::printable(line, line.size()) << "\n";
+        text << "  replay: " << command << "\n";
+        if (!is_written) text << "  but " << path << " cannot be written\n";
+        return text.str();
+    }
+
+    const HuntCommand& command_;
+    std::map<std::string, std::uint64_t> known_;  // The first seed of each kind of finding.
+};
+
+void send(int pipe, const Catch& one) {
+    std::string text = to_text(one.done) + kEndOfCatch + one.text + kEndOfCatch;
+    for (std::size_t sent = 0; sent < text.size();) {
+        const auto taken = ::write(pipe, text.data() + sent, text.size() - sent);
+        if (taken <= 0) std::_Exit(1);
+        sent += static_cast<std::size_t>(taken);
+    }
+}
+
+}  // namespace
+
+// style: allow clock, because a hunt has a real time
+Hunters::Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end) {
+    for (std::size_t job = 0; job < command.jobs; ++job) {
+        std::array<int, 2> ends{};
+        if (::pipe(ends.data()) != 0) return;
+        const pid_t process = ::fork();
+        if (process == 0) {
+            (void)::signal(SIGINT, SIG_DFL);
+            (void)::signal(SIGTERM, SIG_DFL);
+            (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
+            ::close(ends[0]);
+            SeedHunter hunter(command);
+            std::uint64_t seed = first_seed + job;
+            do {
+                send(ends[1], hunter.hunt(seed));
+                seed += command.jobs;
+            } while (std::chrono::steady_clock::now() < end);  // style: allow clock, because a hunt has a real time
+            std::_Exit(0);
+        }
+        ::close(ends[1]);
+        hunters_.push_back({process, ends[0], {}});
+    }
+}
+
+Hunters::~Hunters() {
+    for (const Hunter& hunter : hunters_) {
+        if (hunter.process > 0) (void)::kill(hunter.process, SIGKILL);
+        ::close(hunter.pipe);
+    }
+    for (const Hunter& hunter : hunters_)
+        if (hunter.process > 0) (void)::waitpid(hunter.process, nullptr, 0);
+}
+
+void Hunters::read(Hunter& hunter, const std::function<void(const Catch&)>& take) {
+    std::array<char, 65536> buffer{};
+    const auto got = ::read(hunter.pipe, buffer.data(), buffer.size());
+    if (got <= 0) {
+        ::close(hunter.pipe);
+        hunter.pipe = -1;
+        return;
+    }
+    hunter.unread.append(buffer.data(), static_cast<std::size_t>(got));
+    while (true) {
+        const std::size_t middle = hunter.unread.find(kEndOfCatch);
+        const std::size_t end = middle == std::string::npos ? middle : hunter.unread.find(kEndOfCatch, middle + 1);
+        if (end == std::string::npos) return;
+        const auto done = parse_totals(std::string_view(hunter.unread).substr(0, middle), "hunter");
+        take({done.value_or(HuntTotals{}), hunter.unread.substr(middle + 1, end - middle - 1)});
+        hunter.unread.erase(0, end + 1);
+    }
+}
+
+bool Hunters::wait(const std::function<void(const Catch&)>& take) {
+    std::vector<pollfd> open;
+    for (const Hunter& hunter : hunters_)
+        open.push_back({hunter.pipe, POLLIN, 0});  // A negative one is skipped.
+    (void)::poll(open.data(), open.size(), 1000);
+    for (std::size_t i = 0; i < open.size(); ++i)
+        if (open[i].revents != 0) read(hunters_[i], take);
+    return std::any_of(hunters_.begin(), hunters_.end(), [](const Hunter& hunter) { return hunter.pipe >= 0; });
+}
+
+}  // namespace grapevine::sim

@@ -1,0 +1,46 @@
+#pragma once
+
+// The worker processes of a hunt (hunt.hpp). Each tries its share of the seeds, each in a child process, and shrinks
+// the failures.
+
+#include <sys/types.h>
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tools/sim/hunt.hpp"
+
+namespace grapevine::sim {
+
+// What one seed came to.
+struct Catch {
+    HuntTotals done;
+    std::string text;  // For the user, in whole lines; empty: nothing was found.
+};
+
+class Hunters {
+public:
+    // `end`: no seed is begun after it.
+    // style: allow clock, because a hunt has a real time
+    Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end);
+    ~Hunters();  // Ends those that are still at it.
+    Hunters(const Hunters&) = delete;
+    Hunters& operator=(const Hunters&) = delete;
+
+    // Hands over what came within a second. False: all have ended.
+    bool wait(const std::function<void(const Catch&)>& take);
+
+private:
+    struct Hunter {
+        pid_t process = 0;
+        int pipe = -1;
+        std::string unread;
+    };
+    static void read(Hunter& hunter, const std::function<void(const Catch&)>& take);
+
+    std::vector<Hunter> hunters_;
+};
+
+}  // namespace grapevine::sim

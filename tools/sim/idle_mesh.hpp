@@ -1,0 +1,45 @@
+#pragma once
+
+// A closed mesh as `init` and `join` make it, in which nobody sends anything: a public hub that serves a relay, and
+// members that each have a network of their own.
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+#include "tools/sim/operator.hpp"
+
+namespace grapevine::sim {
+
+enum class MemberNetwork : std::uint8_t { open, home, symmetric, no_udp, mixed };  // mixed: the others in turn.
+inline constexpr std::array<std::string_view, 5> kMemberNetworkNames{"public", "home", "symmetric", "no-udp", "mixed"};
+
+// Sent and received, without the headers of IP, UDP and relays.
+struct NodeCost {
+    double bytes_per_second = 0;
+    double handshakes_per_minute = 0;
+    double wakes_per_second = 0;  // Timers and datagrams, which stand for CPU time.
+};
+
+struct IdleReport {
+    NodeCost hub;                // With what it relays.
+    NodeCost member;             // The mean of those that run.
+    std::uint64_t searches = 0;  // Path challenges of all nodes.
+    std::uint64_t digests = 0;   // Broadcast by all nodes.
+};
+
+class IdleMesh {
+public:
+    static constexpr std::size_t kHub = 0;
+
+    IdleMesh(std::size_t members, MemberNetwork network, std::uint64_t seed = 1);
+
+    std::size_t add_member(MemberNetwork network);
+    // No node may start or end meanwhile.
+    IdleReport measure(base::Duration time);
+
+    StackWorld world;
+    Operator owner{world};
+};
+
+}  // namespace grapevine::sim

@@ -1,0 +1,92 @@
+#pragma once
+
+// A randomized test of whole nodes, as people run them. The seed picks a deployment of two or three meshes, and a
+// subset of the operations and faults (Groce and others, "Swarm Testing", 2012). The judge knows only what users know.
+//
+// A run has two phases. The plan is a list of numbered operations. Each has its own time and random generator, so
+// leaving some out does not change the others, and a failing plan can be shrunk. Then all faults end, and
+//  1. within kHealMax, each directory equals the ground truth, no live node is suspected, and the overlay of each mesh
+//     is connected;
+//  2. every member reaches every other, and no removed node any; readers get every acknowledged event that a disk still
+//     holds; and watchers see the other mesh as it is;
+//  3. traffic falls to the idle level, and health is clean;
+//  4. keepers alone serve what they hold; all nodes leave or crash, and their ledgers are zero.
+//
+// The same options give the same run and the same trace hash.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.hpp"
+#include "tools/sim/stack_world.hpp"
+
+namespace grapevine::sim {
+
+inline constexpr std::size_t kWorkloadOperations = 60;
+inline constexpr std::size_t kWorkloadOperationsMax = 10'000;
+// Of so many seeds one has large meshes, which costs as much as ten others.
+inline constexpr std::uint64_t kLargeEvery = 50;
+inline constexpr base::Duration kHealMax = std::chrono::seconds(45);
+
+enum class Feature : std::uint8_t {
+    tokens,  // All meshes but the first are made by `init` and `join`. Otherwise the second has tickets signed by hand.
+    hubs,    // The first node of each mesh serves a relay.
+    mobile,  // The second mesh is larger, and behind symmetric NATs.
+    keepers,  // Some nodes keep the events of others.
+};
+inline constexpr std::array<std::string_view, 4> kFeatureNames{"tokens", "hubs", "mobile", "keepers"};
+using Features = std::set<Feature>;
+
+struct WorkloadStep {
+    std::size_t number = 0;     // From 1.
+    base::Duration at{};        // Of virtual time.
+    std::string operation;      // Its name in the table (workload_operations.hpp).
+    std::uint64_t choices = 0;  // Seeds the generator of this operation alone. Below 2^63.
+    friend bool operator==(const WorkloadStep&, const WorkloadStep&) = default;
+};
+
+struct WorkloadOptions {
+    std::uint64_t seed = 1;
+    std::size_t operations = kWorkloadOperations;
+    std::vector<std::size_t> only{};                   // The numbers of those that are done; empty: all.
+    std::vector<std::size_t> absent{};                 // Nodes that never start; some of spare_nodes().
+    std::optional<std::vector<WorkloadStep>> steps{};  // Instead of those that the seed gives.
+    std::optional<Features> features{};                // Likewise.
+    friend bool operator==(const WorkloadOptions&, const WorkloadOptions&) = default;
+};
+
+// What a run with these options does.
+std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options);
+// All but the first node of each mesh, for which the others look.
+std::vector<std::size_t> spare_nodes(const WorkloadOptions& options);
+Features features_of(const WorkloadOptions& options);
+
+struct WorkloadReport {
+    std::size_t operations = 0;  // Done: some find nobody to do them.
+    std::size_t faults = 0;      // Of these, those that made things hard.
+    std::size_t nodes = 0;       // That were there.
+    std::uint64_t trace_hash = 0;
+    base::Duration simulated{};
+    base::Duration healed{};  // From the end of the faults until the first rule of the calm held.
+    Effort hardest;
+    std::vector<std::string> done{};      // One line each, by number.
+    std::vector<std::string> findings{};  // Empty: everything held.
+};
+
+struct WorkloadHooks {
+    std::function<void(const std::string&)> trace{};  // One line an event.
+    // Called after each event of the simulation, with the number of the operation done last: whoever measures real time
+    // sees a node that does not return.
+    std::function<void(std::size_t operation)> beat{};
+};
+
+WorkloadReport run_workload(const WorkloadOptions& options, const WorkloadHooks& hooks = {});
+
+}  // namespace grapevine::sim

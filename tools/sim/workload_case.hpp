@@ -1,0 +1,30 @@
+#pragma once
+
+// A failed workload, saved as a file. It holds the seed, which determines the nodes and their network, and each
+// operation explicitly. So adding an operation to the table does not change saved cases. The cases in tools/sim/cases
+// are regression tests; docs/simulation.md explains how to make one.
+
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "tools/sim/workload.hpp"
+
+namespace grapevine::sim {
+
+struct WorkloadCase {
+    std::string finding;  // What was wrong.
+    WorkloadOptions options;
+    friend bool operator==(const WorkloadCase&, const WorkloadCase&) = default;
+};
+
+// With all operations that a run with these options does.
+[[nodiscard]] WorkloadCase make_case(const WorkloadOptions& options, std::string finding);
+// TOML, which parse_case() reads.
+[[nodiscard]] std::string to_text(const WorkloadCase& what);
+// `source` is for errors: invalid, naming line, key and rule.
+base::Result<WorkloadCase> parse_case(std::string_view text, std::string_view source);
+// Also not_found and failed.
+base::Result<WorkloadCase> load_case(const std::string& file);
+
+}  // namespace grapevine::sim

@@ -1,0 +1,30 @@
+#pragma once
+
+// The command `grapevine sim workload`. If a workload fails, it prints the shortest list of operations that still
+// fails, and the command that replays it. A saved case is run twice and not shrunk (workload_search.hpp).
+
+#include <cstddef>
+#include <iosfwd>
+#include <vector>
+
+#include "tools/sim/command.hpp"
+#include "tools/sim/workload.hpp"
+
+namespace grapevine::sim {
+
+inline constexpr std::string_view kWorkloadName = "workload";
+
+struct WorkloadCommand {
+    SeedRange seeds;
+    WorkloadOptions options;  // Of a case (workload_case.hpp), or without the seed.
+    Output output = Output::text;
+    std::optional<std::string> trace;  // A file for the event log of the first seed, which then runs in this process.
+};
+
+// "3,19,44"; "0" is none of them.
+base::Result<std::vector<std::size_t>> parse_numbers(std::string_view text);
+
+// 0: nothing was found. 1: something was.
+int run_workload_command(const WorkloadCommand& command, std::ostream& out);
+
+}  // namespace grapevine::sim

@@ -1,0 +1,130 @@
+// What the owners of a workload's meshes do: install nodes, invite and remove them, make issuers, and peer.
+
+#include "tools/sim/workload_impl.hpp"
+#include "tools/sim/workload_operations_impl.hpp"
+
+namespace grapevine::sim {
+
+void Workload::install(std::size_t node) {
+    const Member& own = members_[node];
+    Installation& installed = world_.installed(node);
+    installed.disk.emplace();
+    installed.topics.retention_age = 2 * kWorkloadDaysMax;
+    if (own.is_keeper) installed.topics.keep = {"test/**"};
+    for (std::size_t other = 0; other < size() && own.type == node::kGatewayType; ++other)
+        if (members_[other].is_fixed && other != node) installed.fabric_seeds.push_back(world_.addr(other));
+
+    const auto give = [&](std::uint64_t serial, wire::AdmissionUse use) {
+        installed.admission.tickets = {
+            wire::admission_text(*wire::read_ticket(ticket_of(world_.id(node), serial, use)))};
+    };
+    if (own.has_token_mesh && own.is_fixed) {
+        const auto authority = own.mesh == "mesh2" ? authority_ : *base::SecretKey::from_seed(base::Bytes(32, 203));
+        owner_.install_first(node, authority, owner_.usual_limits(kWorkloadTicketLife, kWorkloadGrace));
+    } else if (own.has_token_mesh) {
+        if (own.standing == Standing::member) (void)admit(node, first_of(own.mesh));
+    } else if (own.mesh == "mesh2") {
+        installed.admission.authority = authority_.id().hex();
+        give(own.serial, wire::AdmissionUse::member);
+    } else if (node % 2 == 0) {
+        give(1'000'000 + node, wire::AdmissionUse::visitor);
+    }
+    start(node);
+}
+
+base::Status Workload::admit(std::size_t node, std::size_t issuer) {
+    const auto token = owner_.try_invite(issuer, {members_[node].type, wire::all_topics()});
+    if (!token) return tl::unexpected(token.error());
+    members_[node].standing = Standing::member;
+    restart(node, [&] { owner_.install(node, *token); });
+    return {};
+}
+
+// Whose `join` has not succeeded knows that, and asks for another token.
+void Workload::finish_joins() {
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (!is_member(node) || world_.installed(node).application.empty()) continue;
+        if (const auto admitted = admit(node, first_of(members_[node].mesh)); !admitted)
+            judge_.find("in the calm, no token can be made: " + admitted.error().message);
+    }
+}
+
+void Workload::check_removed() {
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (!is_running(node) || members_[node].standing != Standing::removed) continue;
+        if (health_of(node).empty()) judge_.find(to_text(life(node)) + " was removed, and says that it is healthy");
+        const std::size_t first = first_of(members_[node].mesh);
+        const std::uint64_t asked = request(node, world_.id(first).hex(), std::chrono::seconds(3));
+        wait_for({{life(node), asked}}, std::chrono::seconds(3));
+        if (asked != 0 && judge_.was_handled(life(node), asked))
+            judge_.find(to_text(life(node)) + " is served, though it was removed");
+    }
+}
+
+namespace operation {
+
+namespace {
+
+// One that runs, in the mesh of `node`.
+std::optional<std::size_t> issuer_for(Workload& w, std::size_t node, base::Rng& rng) {
+    std::vector<std::size_t> issuers;
+    for (std::size_t other = 0; other < w.size(); ++other)
+        if (w.is_active(other) && w.member(other).mesh == w.member(node).mesh &&
+            w.owner().services(other).issuing.certificate() != nullptr)
+            issuers.push_back(other);
+    return issuers.empty() ? std::nullopt : std::optional(issuers[rng.index(issuers.size())]);
+}
+
+std::string outcome_of(const base::Status& status, const std::string& what) {
+    return status ? what : what + " is refused: " + status.error().message;
+}
+
+}  // namespace
+
+// Without a newcomer, the token is withdrawn.
+std::string invite(Workload& w, std::size_t node, base::Rng& rng) {
+    const auto issuer = issuer_for(w, node, rng);
+    if (!issuer) return "";
+    for (std::size_t other = 0; other < w.size(); ++other)
+        if (w.member(other).mesh == w.member(node).mesh && w.member(other).standing == Standing::uninvited)
+            return outcome_of(w.admit(other, *issuer), "node " + std::to_string(other));
+    const auto token = w.owner().try_invite(*issuer, {"broker"});
+    if (!token) return "";
+    return outcome_of(
+        w.owner().on(*issuer,
+                     [&](auto& all, auto now) { return all.issuing.withdraw(token->invitation.value.key, now); }),
+        "nobody");
+}
+
+std::string remove(Workload& w, std::size_t node, base::Rng& rng) {
+    const auto issuer = issuer_for(w, node, rng);
+    if (!issuer || w.member(node).is_issuer || !w.is_member(node)) return "";
+    const auto removed =
+        w.owner().on(*issuer, [&](auto& all, auto now) { return all.issuing.remove(w.world().id(node), now); });
+    if (removed || removed.error().message.starts_with("the mesh was told"))
+        w.member(node).standing = Standing::removed;
+    return outcome_of(removed, "by node " + std::to_string(*issuer));
+}
+
+std::string delegate(Workload& w, std::size_t node, base::Rng&) {
+    if (!w.member(node).has_token_mesh || !w.is_member(node) || w.owner().saved_ticket(node).empty()) return "";
+    w.member(node).is_issuer = true;
+    return outcome_of(w.owner().try_delegate(node, w.owner().usual_limits(kWorkloadTicketLife, kWorkloadGrace)),
+                      "as an issuer");
+}
+
+std::string peer(Workload& w, std::size_t node, base::Rng& rng) {
+    const auto issuer = issuer_for(w, node, rng);
+    const std::string mesh = w.member(node).mesh == "mesh2" ? "mesh3" : "mesh2";
+    const std::size_t gateway = w.first_of(mesh);
+    if (!issuer || gateway == w.size()) return "";
+    const wire::Peering peering{
+        mesh, 0, w.owner().authority_of(gateway).id(), {{}, wire::all_topics()}, {w.world().addr(gateway)}};
+    const auto peered = w.owner().on(*issuer, [&](auto& all, auto now) { return all.issuing.peer(peering, now); });
+    if (peered) w.on_peered(w.member(node).mesh);
+    return outcome_of(peered, "with " + mesh);
+}
+
+}  // namespace operation
+
+}  // namespace grapevine::sim

@@ -1,0 +1,35 @@
+#pragma once
+
+// Writes a child's stderr to a file of bounded size. A full file is rotated to <file>.1.
+
+#include <cstdint>
+#include <filesystem>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "platform/files/fd.hpp"
+
+namespace grapevine::apps {
+
+class ChildLog {
+public:
+    static constexpr std::uint64_t kBytesMax = 1024 * 1024;  // Of each of the two files.
+    static constexpr const char* kOlder = ".1";              // Ends the name of the older one.
+
+    ChildLog() = default;
+    // Appends to what is there.
+    static base::Result<ChildLog> open(std::filesystem::path path);
+    // Bytes that a full disk refuses are dropped: a log must not stop what it watches.
+    void append(std::string_view text);
+    // Gives the descriptor back; the next text opens the file again.
+    void close() { file_.reset(); }
+
+private:
+    base::Status reopen();
+
+    std::filesystem::path path_;
+    io::Fd file_;
+    std::uint64_t size_ = 0;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,107 @@
+#pragma once
+
+// One child process of `up`. This class starts it, reads its first line, logs its stderr, stops it and reaps it.
+//
+// - The child dies with this process, and has its own process group (spawn_process.hpp).
+// - Its pid is used only until it is reaped, so it cannot refer to another process.
+// - The first line of stdout is read up to kFirstLineMax. The rest is dropped, unless on_output is set. All of stderr
+//   goes to the log.
+// - A child that is still running kStopGrace after a request to stop is killed.
+
+#include <csignal>
+#include <cstddef>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sys/types.h>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "cli/shared/spawn_process.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/supervisor/child_log.hpp"
+
+namespace grapevine::apps {
+
+class ChildProcess {
+public:
+    static constexpr base::Duration kStopGrace = std::chrono::seconds(2);
+    static constexpr std::size_t kFirstLineMax = 16 * 1024;
+
+    // The first two may destroy the child. on_exit comes last and once; not when the child is destroyed. on_log gets
+    // what was written to the log, and on_output all that came on stdout, in pieces.
+    struct Handlers {
+        std::function<void(std::string_view line)> on_first_line;
+        std::function<void(int wait_status)> on_exit;
+        std::function<void(std::string_view text)> on_log{};
+        std::function<void(std::string_view text)> on_output{};
+    };
+
+    // `runtime` outlives the child. Errors: no such program, the log cannot be opened, no process to be had.
+    static base::Result<std::unique_ptr<ChildProcess>> start(io::Runtime& runtime,
+                                                             const std::vector<std::string>& command,
+                                                             const std::filesystem::path& log, Handlers handlers);
+    // Kills and reaps it if it still runs.
+    ~ChildProcess();
+    ChildProcess(const ChildProcess&) = delete;
+    ChildProcess& operator=(const ChildProcess&) = delete;
+
+    [[nodiscard]] bool running() const { return process_.pid != 0; }
+    [[nodiscard]] pid_t pid() const { return process_.pid; }  // 0 once it has been waited for.
+    [[nodiscard]] base::TimePoint started() const { return started_; }
+    void signal(int number) const;
+    // Whether it was stopped (true) or goes on (false) since this was asked last; nothing: neither.
+    [[nodiscard]] std::optional<bool> stop_since() const;
+    // SIGTERM, and SIGKILL after `grace`. Once; more calls do nothing.
+    void terminate(base::Duration grace = kStopGrace);
+    // A line of our own among what the child says.
+    void note(const std::string& text) { keep_log("grapevine up: " + text + "\n"); }
+
+private:
+    ChildProcess(io::Runtime& runtime, SpawnedProcess process, ChildLog log, Handlers handlers);
+    void watch();
+    void on_output();
+    void take_output(std::string_view text);
+    void keep_line(std::string_view text);
+    [[nodiscard]] std::optional<std::string> first_line() const;
+    void keep_log(std::string_view text);
+    void on_errors();
+    void on_exit();
+    void unwatch();
+
+    io::Runtime& runtime_;
+    SpawnedProcess process_;
+    ChildLog log_;
+    Handlers handlers_;
+    base::TimePoint started_;
+    std::string line_;
+    std::optional<io::WatchId> out_watch_, err_watch_, exit_watch_;
+    std::optional<io::TaskId> kill_task_;
+};
+
+// Notice that a child of this process was stopped, goes on or has ended: SIGCHLD, as a descriptor. A process that is
+// stopped from outside (SIGSTOP, a debugger) says nothing of it itself, and a pidfd tells only of the end.
+//
+// The signal is blocked in the thread that makes this, and so in all threads made later, until this is gone;
+// spawn_process unblocks it in children.
+class ChildSignals {
+public:
+    // `changed` is called in a turn, once for several. Without descriptors it is never called.
+    ChildSignals(io::Runtime& runtime, std::function<void()> changed);
+    ~ChildSignals();
+    ChildSignals(const ChildSignals&) = delete;
+    ChildSignals& operator=(const ChildSignals&) = delete;
+
+private:
+    io::Runtime& runtime_;
+    sigset_t before_{};
+    io::Fd fd_;
+    std::optional<io::WatchId> watch_;
+};
+
+}  // namespace grapevine::apps

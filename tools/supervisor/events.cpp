@@ -1,0 +1,174 @@
+// `grapevine events`: what the supervisor of `grapevine up` does, and what its meshes say about it.
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <boost/json.hpp>
+
+#include "cli/shared/event_text.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/numbers.hpp"
+#include "cli/shared/query.hpp"
+#include "cli/toolkit/json.hpp"
+#include "host/control/json.hpp"
+#include "host/control/node_follower.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/program.hpp"
+#include "tools/supervisor/supervisor_request.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using boost::json::object;
+
+enum class EventsForm : std::uint8_t { words, json };
+
+// A node as the supervisor told of it last.
+struct Known {
+    std::string mesh;
+    std::string name;
+    std::string id;
+    bool ready = false;
+};
+
+// Follows the supervisor, and of each mesh one node that is ready: another one as soon as that is not any more.
+class Events {
+public:
+    static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
+    static constexpr std::size_t kKnownMax = 2048;  // Nodes; those that ended are remembered for their names.
+
+    Events(io::ControlClient& supervisor, EventsForm form) : supervisor_(supervisor), form_(form) {}
+
+    int run() {
+        for (const std::string& request : {encode(EventsRequest()), encode(ListRequest())})
+            if (const auto sent = supervisor_.send(request, kDeadline); !sent) return fail_query(sent.error());
+        const auto watch = runtime_.watch(supervisor_.fd(), [this] { on_supervisor(); });
+        if (!watch) return cli::fail_with(watch.error());
+        runtime_.run();
+        runtime_.unwatch(*watch);
+        return code_;
+    }
+
+private:
+    struct Observer {
+        std::string data_dir;
+        std::unique_ptr<io::NodeFollower> follower;
+    };
+
+    void end(int code) {
+        code_ = code;
+        runtime_.stop();
+    }
+
+    void on_supervisor() {
+        for (;;) {
+            const auto line = supervisor_.try_line();
+            if (!line) return end(cli::fail_with(line.error()));
+            if (!*line) return;
+            if (const auto told = io::parse_json_object("supervisor", **line)) take(*told);
+        }
+    }
+
+    void take(const object& told) {
+        if (told.contains("event")) {
+            show("supervisor", told, supervisor_event_text(told));
+            learn(told, text_in(told, "event"));
+        } else if (!is_ok(told)) {
+            return end(fail_query(error_in(told)));
+        } else if (told.contains("watching")) {
+            show_watching("supervisor", "its nodes");
+        }
+        for_each_row(told, "nodes", [this](const object& node) { learn(node, text_in(node, "state")); });
+        observe_all();
+    }
+
+    void learn(const object& node, const std::string& state) {
+        const std::string data_dir = text_in(node, "data_dir");
+        if (known_.size() >= kKnownMax && !known_.contains(data_dir))
+            std::erase_if(known_, [](const auto& item) { return !item.second.ready; });
+        known_[data_dir] = {text_in(node, "mesh"), text_in(node, "name"), text_in(node, "id"),
+                            state == "ready" || state == "resumed"};
+    }
+
+    void observe_all() {
+        std::erase_if(observers_, [this](const auto& item) {
+            const auto node = known_.find(item.second.data_dir);
+            return node == known_.end() || !node->second.ready;
+        });
+        for (const auto& [data_dir, node] : known_)
+            if (node.ready && !observers_.contains(node.mesh)) observe(data_dir, node.mesh);
+    }
+
+    void observe(const std::string& data_dir, const std::string& mesh) {
+        io::NodeFollower::Handlers handlers{
+            [this, data_dir] { show_watching(known_[data_dir].name, known_[data_dir].mesh); },
+            [this, data_dir](const object& event) { take_from_node(known_[data_dir].name, event); },
+            [](io::NodeFollower::Query, std::string_view) {}, [](const base::Error&) {}};
+        observers_.emplace(
+            mesh, Observer{data_dir, std::make_unique<io::NodeFollower>(runtime_, data_dir, std::move(handlers))});
+    }
+
+    void take_from_node(const std::string& source, object event) {
+        const std::string id = text_in(event, "id");
+        if (text_in(event, "name").empty() && !id.empty())
+            event["name"] = name_of(id);  // A node does not name any more who is gone.
+        show(source, event, node_event_text(event, [this](const std::string& of) { return name_of(of); }));
+    }
+
+    // From here on this source is heard.
+    void show_watching(const std::string& source, const std::string& what) {
+        show(source, {{"event", "watching"}, {"unix_ms", runtime_.wall_now().unix_ms}}, "tells of " + what);
+    }
+
+    [[nodiscard]] std::string name_of(const std::string& id) const {
+        for (const auto& [data_dir, node] : known_)
+            if (node.id == id) return node.name;
+        return id.substr(0, 10);
+    }
+
+    void show(const std::string& source, const object& event, const std::string& words) {
+        std::string line;
+        if (form_ == EventsForm::json) {
+            object out{{"source", cli::json_text(source)}};
+            for (const auto& member : event)
+                out[member.key()] = member.value();
+            line = cli::json_line(out);
+        } else if (!words.empty()) {
+            line = clock_text(integer_in(event, "unix_ms") * 1000) + "  " + source + "  " + words + "\n";
+        }
+        if (!line.empty() && print(line) != 0) end(0);
+    }
+
+    io::Runtime runtime_;
+    io::ControlClient& supervisor_;
+    EventsForm form_;
+    int code_ = 0;
+    std::map<std::string, Known> known_;         // By data directory, which stays when a node is restarted.
+    std::map<std::string, Observer> observers_;  // By mesh.
+};
+
+int run_events(const cli::Parsed& parsed) {
+    auto supervisor = connect_supervisor(parsed);
+    if (!supervisor) return fail_query(supervisor.error());
+    return Events(supervisor->socket, parsed.has("--json") ? EventsForm::json : EventsForm::words).run();
+}
+
+}  // namespace
+
+Command events_command() {
+    return {.name = "events",
+            .details =
+                "What the supervisor does to nodes, and what one running node of each mesh says of its mesh: who "
+                "joined, left, "
+                "is suspected, died and by whose word. One line each, with its time and who says it, until Ctrl-C.",
+            .codes = kSupervisorCodes,
+            .flags = joined_flags(
+                {{"--json", cli::Arity::none, "", "one JSON object a line, with its source; more of them"}},
+                supervisor_flags()),
+            .run = run_events};
+}
+
+}  // namespace grapevine::apps

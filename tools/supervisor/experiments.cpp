@@ -1,0 +1,252 @@
+#include "tools/supervisor/experiments.hpp"
+
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <boost/json/array.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "base/encoding.hpp"
+#include "cli/shared/json_rows.hpp"
+#include "cli/shared/text.hpp"
+#include "cli/toolkit/text.hpp"
+#include "host/control/control_request.hpp"
+#include "host/control/json.hpp"
+#include "tools/supervisor/experiment_views.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using boost::json::object;
+
+constexpr std::size_t kEventNameMax = 32;
+constexpr std::size_t kLogKept = 4096;  // Bytes.
+
+// By the exit codes of all commands.
+base::ErrorCode error_code_of(int wait_status) {
+    if (!WIFEXITED(wait_status)) return base::ErrorCode::failed;
+    const auto is = [&](cli::Exit code) { return WEXITSTATUS(wait_status) == cli::exit_code(code); };
+    if (is(cli::Exit::usage)) return base::ErrorCode::invalid;
+    if (is(cli::Exit::not_found)) return base::ErrorCode::not_found;
+    return is(cli::Exit::denied) ? base::ErrorCode::denied : base::ErrorCode::failed;
+}
+
+}  // namespace
+
+std::optional<object> decode_experiment_event(std::string_view line) {
+    if (line.size() > Experiments::kLineMax) return std::nullopt;
+    auto event = io::parse_json_object("event", line);
+    if (!event) return std::nullopt;
+    const std::string name = text_in(*event, "event");
+    const bool is_name =
+        !name.empty() && name.size() <= kEventNameMax &&
+        std::all_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; });
+    if (!is_name || !io::unsigned_member(*event, "at")) return std::nullopt;
+    return std::move(*event);
+}
+
+Experiments::Experiments(io::Runtime& runtime, Config config, Effects effects)
+    : runtime_(runtime),
+      config_(std::move(config)),
+      effects_(std::move(effects)),
+      tests_(runtime, config_.programs / "grapevine", config_.run_dir / "experiments.log") {}
+
+Experiments::~Experiments() {
+    if (late_) runtime_.cancel(*late_);
+}
+
+base::Status Experiments::check_idle() const {
+    if (!is_busy()) return {};
+    return base::fail(base::ErrorCode::busy, runs_.back().command + " is at work; wait for its end, or stop it");
+}
+
+void Experiments::add_run(ExperimentKind kind, std::string command) {
+    log_.clear();
+    summary_.reset();
+    ExperimentRun& run = runs_.emplace_back();
+    run.id = ++last_id_;
+    run.kind = kind;
+    run.command = std::move(command);
+    run.started_unix_ms = runtime_.wall_now().unix_ms;
+}
+
+void Experiments::end_run() {
+    runs_.back().state = ExperimentRun::State::ended;
+    runs_.back().ended_unix_ms = runtime_.wall_now().unix_ms;
+    tell(nullptr);
+}
+
+base::Status Experiments::report(io::ClientId client, const ExperimentEventRequest& told) {
+    if (reporter_ != client) {
+        if (auto idle = check_idle(); !idle) return idle;
+        const auto event = decode_experiment_event(told.event);
+        if (!event || text_in(*event, "event") != "begun") return base::invalid("request: a run begins with 'begun'");
+        add_run(told.kind, told.command);
+        runs_.back().is_reported = true;
+        reporter_ = client;
+    }
+    on_event(told.event);
+    if (summary_) on_gone(client);
+    return {};
+}
+
+void Experiments::on_gone(io::ClientId client) {
+    if (reporter_ != client) return;
+    reporter_.reset();
+    if (!summary_) log_ = "the command has ended without saying how it went";
+    const object* load = summary_ ? object_in(*summary_, "load") : nullptr;
+    const bool has_lost = load != nullptr && number_in(*load, "lost") > 0;
+    judge(runs_.back(), has_lost ? 1 : 0);
+    end_run();
+}
+
+base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wanted) {
+    if (auto idle = check_idle(); !idle) return idle;
+    if (wanted.needs_faults && !config_.allow_faults) {
+        return base::fail(base::ErrorCode::denied,
+                          "these nodes do not allow faults; start them with grapevine up --allow-faults");
+    }
+    std::vector<std::string> command{(config_.programs / "grapevine").string()};
+    command.insert(command.end(), wanted.words.begin(), wanted.words.end());
+    command.insert(command.end(), {"--events", "--up", config_.run_dir.string()});
+    ChildProcess::Handlers handlers;
+    handlers.on_output = [this](std::string_view text) { on_output(text); };
+    handlers.on_log = [this](std::string_view text) { on_log(text); };
+    handlers.on_exit = [this](int status) { on_exit(status); };
+    lines_.emplace(kLineMax);
+    auto process = ChildProcess::start(runtime_, command, config_.run_dir / "experiments.log", std::move(handlers));
+    if (!process) return tl::unexpected(process.error());
+    process_ = std::move(*process);
+    add_run(wanted.kind, "grapevine " + joined(wanted.words, " "));
+    starter_ = client;
+    late_ = runtime_.at(runtime_.now() + kBeginWithin, base::Duration::zero(), [this] {
+        late_.reset();
+        on_late();
+    });
+    return {};
+}
+
+void Experiments::refuse(io::ClientId client, const base::Error& error) {
+    effects_.answer(client, io::encode_control_error(error));
+}
+
+void Experiments::on_late() {
+    if (starter_)
+        refuse(*std::exchange(starter_, std::nullopt), {base::ErrorCode::busy, "it has not begun after 30 s"});
+    process_->terminate();
+}
+
+void Experiments::on_output(std::string_view text) {
+    lines_->push(text, [this](std::string_view line) { on_event(line); }, [this] { ++runs_.back().left_out; });
+}
+
+void Experiments::on_log(std::string_view text) {
+    log_ += text;
+    if (log_.size() > kLogKept) log_.erase(0, log_.size() - kLogKept);
+}
+
+void Experiments::on_event(std::string_view line) {
+    auto event = decode_experiment_event(line);
+    if (!event) return;
+    ExperimentRun& run = runs_.back();
+    run.events.push_back(boost::json::serialize(*event));
+    bound_events();
+    const std::string name = text_in(*event, "event");
+    if (name == "begun" && run.state == ExperimentRun::State::starting) {
+        run.state = ExperimentRun::State::running;
+        if (late_) runtime_.cancel(*std::exchange(late_, std::nullopt));
+        if (starter_) effects_.answer(*std::exchange(starter_, std::nullopt), encode_run_answer(run));
+        while (runs_.size() > kRunsMax)
+            runs_.pop_front();
+    }
+    tell(&*event);
+    if (name == "ended") summary_ = std::move(*event);
+}
+
+void Experiments::bound_events() {
+    std::size_t all = 0;
+    for (const ExperimentRun& run : runs_)
+        all += run.events.size();
+    for (; all > kEventsMax; --all) {
+        const auto longest = std::max_element(
+            runs_.begin(), runs_.end(), [](const auto& a, const auto& b) { return a.events.size() < b.events.size(); });
+        longest->events.pop_front();
+        ++longest->left_out;
+    }
+}
+
+// What it complained of last; our own notes in its log are none of it.
+std::string Experiments::last_words() const {
+    std::string last;
+    for (std::size_t begin = 0; begin < log_.size();) {
+        const std::size_t end = std::min(log_.find('\n', begin), log_.size());
+        const std::string_view line = std::string_view(log_).substr(begin, end - begin);
+        if (!line.empty() && !line.starts_with("grapevine up: ")) last = line;
+        begin = end + 1;
+    }
+    constexpr std::string_view kSpeaker = "grapevine: ";
+    return base::printable(last.starts_with(kSpeaker) ? last.substr(kSpeaker.size()) : last, 400);
+}
+
+void Experiments::judge(ExperimentRun& run, int wait_status) const {
+    const bool was_stopped = run.state == ExperimentRun::State::stopping;
+    if (!summary_) {
+        const std::string words = last_words();
+        run.outcome = was_stopped ? "stopped" : "broken";
+        run.why = words.empty() ? "it ended too early, " + describe_wait_status(wait_status) : words;
+    } else if (number_in(*summary_, "failed") > 0) {
+        run.outcome = "failed";
+    } else if (was_stopped) {
+        run.outcome = "stopped";
+    } else if (wait_status != 0 && number_in(*summary_, "passed") > 0) {
+        run.outcome = "failed";  // Not by a step: messages were lost meanwhile.
+        run.why = last_words();
+    } else {
+        run.outcome = number_in(*summary_, "passed") > 0 ? "passed" : "skipped";
+    }
+}
+
+void Experiments::on_exit(int wait_status) {
+    process_.reset();
+    if (late_) runtime_.cancel(*std::exchange(late_, std::nullopt));
+    ExperimentRun& run = runs_.back();
+    if (run.state == ExperimentRun::State::starting) {
+        const std::string words = last_words();
+        const base::Error error{error_code_of(wait_status),
+                                words.empty() ? run.command + ": " + describe_wait_status(wait_status) : words};
+        runs_.pop_back();
+        if (starter_) refuse(*std::exchange(starter_, std::nullopt), error);
+        return;
+    }
+    judge(run, wait_status);
+    end_run();
+    for (const io::ClientId client : std::exchange(stoppers_, {}))
+        effects_.answer(client, encode_run_answer(run));
+}
+
+base::Status Experiments::stop(io::ClientId client) {
+    if (!is_busy() || runs_.back().state == ExperimentRun::State::starting)
+        return base::fail(base::ErrorCode::not_found, "no experiment is at work");
+    if (reporter_) return base::invalid(runs_.back().command + " was started in a terminal; end it there with Ctrl-C");
+    stoppers_.push_back(client);
+    if (std::exchange(runs_.back().state, ExperimentRun::State::stopping) != ExperimentRun::State::stopping) {
+        process_->terminate(kStopGrace);
+        tell(nullptr);
+    }
+    return {};
+}
+
+void Experiments::tell(const object* news) {
+    effects_.publish(encode_experiment_news(runs_.back(), news, runtime_.wall_now()));
+}
+
+void Experiments::list(io::ClientId client) {
+    tests_.ask([this, client](const TestCatalogue& tests) {
+        effects_.answer(client, encode_experiments(runs_, tests, config_.allow_faults));
+    });
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,120 @@
+#pragma once
+
+// Runs the experiments that clients request. Each is a child process with the command that a user would type,
+// `grapevine chaos` or `grapevine test`, which reports its events (docs/chaos.md).
+//
+// Rules
+//  1. One runs at a time. Faults end with their command, and the command ends with this process (spawn_process.hpp).
+//  2. A start is answered when the command has begun. If it exits before that, its last output is the error, and no run
+//     is recorded.
+//  3. The last kRunsMax runs are kept, with at most kEventsMax events in all. The run with the most loses its oldest.
+//  4. A stop sends SIGTERM, on which the command reverts its faults and waits for recovery. It is killed after
+//     kStopGrace.
+//  5. A command that was started elsewhere reports its events over a connection. Its run lasts from "begun" until
+//     "ended" or the end of that connection. It cannot be stopped from here.
+
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "base/result.hpp"
+#include "cli/shared/stdio.hpp"
+#include "host/control/control_server.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/supervisor/child_process.hpp"
+#include "tools/supervisor/experiment_request.hpp"
+#include "tools/supervisor/test_catalogue.hpp"
+
+namespace grapevine::apps {
+
+struct ExperimentRun {
+    enum class State : std::uint8_t { starting, running, stopping, ended };
+    std::uint64_t id = 0;
+    ExperimentKind kind = ExperimentKind::chaos_run;
+    std::string command;  // As a user would type it.
+    State state = State::starting;
+    bool is_reported = false;
+    std::uint64_t started_unix_ms = 0, ended_unix_ms = 0;
+    std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken": without its end.
+    std::string why;
+    std::deque<std::string> events;  // As JSON, oldest first.
+    std::uint64_t left_out = 0;      // Older ones.
+};
+
+// One line of a command's events as this keeps it: an object with "event" and "at", again as JSON. Nothing: it is none.
+std::optional<boost::json::object> decode_experiment_event(std::string_view line);
+
+class Experiments {
+public:
+    static constexpr std::size_t kRunsMax = 50;
+    static constexpr std::size_t kEventsMax = 4000;
+    static constexpr std::size_t kLineMax = 64 * 1024;  // Of one event: 64 targets, named twice.
+    static constexpr base::Duration kBeginWithin = std::chrono::seconds(30);
+    static constexpr base::Duration kStopGrace = std::chrono::seconds(20);
+
+    struct Config {
+        std::filesystem::path programs;  // Has the grapevine command.
+        std::filesystem::path run_dir;
+        bool allow_faults = false;  // Of the nodes.
+    };
+    struct Effects {
+        std::function<void(io::ClientId, const std::string& line)> answer;
+        std::function<void(const std::string& line)> publish;
+    };
+
+    Experiments(io::Runtime& runtime, Config config, Effects effects);
+    ~Experiments();
+    Experiments(const Experiments&) = delete;
+    Experiments& operator=(const Experiments&) = delete;
+
+    // Each is answered now or later, unless it is an error.
+    base::Status start(io::ClientId client, const ExperimentRequest& wanted);
+    base::Status stop(io::ClientId client);
+    void list(io::ClientId client);
+    // The caller answers.
+    base::Status report(io::ClientId client, const ExperimentEventRequest& told);
+    void on_gone(io::ClientId client);
+
+    [[nodiscard]] const std::deque<ExperimentRun>& runs() const { return runs_; }
+
+private:
+    void add_run(ExperimentKind kind, std::string command);
+    void end_run();
+    [[nodiscard]] base::Status check_idle() const;
+    void on_output(std::string_view text);
+    void on_log(std::string_view text);
+    void on_event(std::string_view line);
+    void on_exit(int wait_status);
+    void on_late();
+    void refuse(io::ClientId client, const base::Error& error);
+    void judge(ExperimentRun& run, int wait_status) const;
+    [[nodiscard]] std::string last_words() const;
+    void bound_events();
+    void tell(const boost::json::object* news);
+    [[nodiscard]] bool is_busy() const { return process_ != nullptr || reporter_; }
+
+    io::Runtime& runtime_;
+    Config config_;
+    Effects effects_;
+    TestCatalogue tests_;
+    std::deque<ExperimentRun> runs_;  // Oldest first; the last one is that of process_ or reporter_.
+    std::uint64_t last_id_ = 0;
+    std::unique_ptr<ChildProcess> process_;
+    std::optional<LineSplitter> lines_;
+    std::string log_;                             // The end of what it says on stderr.
+    std::optional<boost::json::object> summary_;  // Its last event.
+    std::optional<io::ClientId> starter_;
+    std::optional<io::ClientId> reporter_;
+    std::vector<io::ClientId> stoppers_;
+    std::optional<io::TaskId> late_;
+};
+
+}  // namespace grapevine::apps

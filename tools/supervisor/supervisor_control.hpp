@@ -1,0 +1,79 @@
+#pragma once
+
+// Serves the operations of docs/supervisor.md on supervisor.sock in the run directory.
+//
+// It behaves like a node's control socket (host/control/control_server.hpp), and is registered while it listens
+// (host/control/supervisor_registry.hpp). Input never reaches a path, an environment or a command line unchecked. A
+// NodeSpec gets only numbers, known types and names that passed wire::parse_name. An experiment's command gets only
+// parsed values.
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "host/control/control_server.hpp"
+#include "host/control/supervisor_registry.hpp"
+#include "platform/loop/runtime.hpp"
+#include "platform/loop/upkeep.hpp"
+#include "telemetry/ledger.hpp"
+#include "tools/supervisor/cluster.hpp"
+#include "tools/supervisor/experiments.hpp"
+#include "tools/supervisor/log_tail.hpp"
+#include "tools/supervisor/supervisor_jobs.hpp"
+#include "tools/supervisor/supervisor_leases.hpp"
+#include "tools/supervisor/supervisor_request.hpp"
+
+namespace grapevine::apps {
+
+class SupervisorControl : public io::LineHandler {
+public:
+    // `runtime` and `cluster` outlive this; its root is the run directory. Error: the socket cannot be made.
+    static base::Result<std::unique_ptr<SupervisorControl>> start(io::Runtime& runtime, Cluster& cluster);
+    ~SupervisorControl() override;
+
+    base::Status on_line(io::ClientId client, std::string_view line) override;
+    void on_gone(io::ClientId client) override;
+    // Every event of the cluster passes through here.
+    void on_event(Cluster::Event event, const Child* child);
+
+private:
+    SupervisorControl(io::Runtime& runtime, Cluster& cluster);
+    base::Status begin();
+    void enter_registry();
+    void stay_in_registry();
+    base::Status carry_out(io::ClientId client, const SpawnRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ActionRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ReleaseRequest& wanted);
+    base::Status carry_out(io::ClientId client, const BootstrapRequest& wanted);
+    base::Status carry_out(io::ClientId client, const LogsRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ExperimentRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ExperimentEventRequest& wanted);
+    base::Status carry_out(io::ClientId client, const StopExperimentRequest& wanted);
+    base::Status carry_out(io::ClientId client, const ExperimentsRequest& wanted);
+    // All of them, or none where there is no room.
+    base::Status start(io::ClientId client, Job job, const std::vector<SpawnRequest>& wanted);
+    // Each once, and in a state in which the action makes sense.
+    base::Result<std::vector<const Child*>> find_all(const ActionRequest& wanted) const;
+    void freeze(io::ClientId client, const std::vector<const Child*>& children, const ActionRequest& wanted);
+    [[nodiscard]] base::Status check_place(const std::string& mesh, const std::string& type) const;
+    [[nodiscard]] base::Status check_room(std::size_t count) const;
+    [[nodiscard]] base::Result<const Child*> find(const std::string& name, Among among) const;
+
+    io::Runtime& runtime_;
+    Cluster& cluster_;
+    std::vector<std::string> types_;
+    telemetry::Ledger ledger_;
+    std::optional<io::SupervisorRegistry> registry_;
+    io::SupervisorRecord record_;
+    SupervisorJobs jobs_;
+    SupervisorLeases leases_;
+    LogFollowers followers_;
+    Experiments experiments_;
+    std::unique_ptr<io::ControlServer> server_;
+    io::Upkeep upkeep_;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,37 @@
+#pragma once
+
+// Kills and pauses that last only while a client is connected ("while_connected"). When the client releases them or
+// disconnects, killed nodes are restarted with their identity, and paused ones resume. A node that somebody else has
+// restarted, stopped or resumed meanwhile is left alone.
+
+#include <map>
+#include <vector>
+
+#include "host/control/control_server.hpp"
+#include "tools/supervisor/supervisor.hpp"
+#include "tools/supervisor/supervisor_jobs.hpp"
+#include "tools/supervisor/supervisor_request.hpp"
+
+namespace grapevine::apps {
+
+class SupervisorLeases {
+public:
+    // `nodes` outlives this.
+    explicit SupervisorLeases(Supervisor& nodes) : nodes_(nodes) {}
+
+    // The child has just been killed or wedged (`action`) for the client.
+    void add(io::ClientId client, const Child& child, Action action);
+    // The nodes that come back, in the lives in which they will be ready.
+    std::vector<JobNode> end(io::ClientId client);
+
+private:
+    struct Lease {
+        Action action = Action::kill;
+        std::uint32_t restarts = 0;  // The incarnation in which it was.
+    };
+
+    Supervisor& nodes_;
+    std::map<io::ClientId, std::map<ChildId, Lease>> leases_;
+};
+
+}  // namespace grapevine::apps

@@ -1,0 +1,38 @@
+#pragma once
+
+// The options of `grapevine up`.
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/socket_addr.hpp"
+#include "base/time.hpp"
+#include "cli/toolkit/flags.hpp"
+#include "tools/supervisor/cluster.hpp"
+#include "tools/supervisor/in_process_plan.hpp"
+
+namespace grapevine::apps {
+
+struct UpOptions {
+    ClusterSpec cluster;
+    std::optional<InProcessPlan> in_process;  // Then only the programs and the root of `cluster` count.
+    std::filesystem::path data_dir;
+    std::optional<base::Duration> duration;
+    bool json = false;
+    bool console = true;
+    bool collect = true;                             // The nodes' telemetry goes to the console.
+    std::optional<base::SocketAddr> console_listen;  // Empty: ConsoleChild's choice.
+    std::vector<std::string> console_more;           // Words for the console's command line: its alert hooks.
+    std::uint64_t events = 0;                        // A second; 0: none.
+    std::uint64_t produce = 0;                       // Messages a second; 0: none.
+};
+
+std::vector<cli::Flag> up_flags();
+// Errors: invalid. Programs and root of the cluster are left to the caller.
+base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed);
+
+}  // namespace grapevine::apps

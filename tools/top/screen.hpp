@@ -1,0 +1,74 @@
+#pragma once
+
+// The terminal of `grapevine top`. It draws whole frames and reads keys.
+//
+// Rules
+//  1. It reopens the terminal, so that its non-blocking mode does not affect the shell.
+//  2. The terminal's screen, cursor and settings are restored by the destructor, by suspend(), and on a crash.
+//  3. Only changed lines are written. If the terminal is not ready, frames are skipped, and it gets the newest one
+//     later. The loop never blocks.
+//  4. It uses colours unless NO_COLOR is set. In a locale without UTF-8, non-ASCII characters become question marks.
+
+#include <termios.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
+#include "tools/top/draw.hpp"
+#include "tools/top/keys.hpp"
+
+namespace grapevine::apps {
+
+class TopScreen {
+public:
+    struct Handlers {
+        std::function<void(const std::vector<TopKey>&)> keys;
+        std::function<void()> ready;  // It can take a frame again that it could not.
+        std::function<void()> gone;   // The terminal was hung up.
+    };
+
+    // Errors: stdin and stdout are no terminal, or one that cannot be drawn on.
+    static base::Result<std::unique_ptr<TopScreen>> open(io::Runtime& runtime, Handlers handlers);
+    ~TopScreen();
+    TopScreen(const TopScreen&) = delete;
+    TopScreen& operator=(const TopScreen&) = delete;
+
+    [[nodiscard]] TopSize size() const;
+    void show(const std::vector<TopLine>& lines);
+    // The next frame is written whole.
+    void forget();
+    // Gives the terminal back, stops the process until somebody continues it, and takes the terminal again.
+    void suspend();
+    // After a stop that nobody announced.
+    void resume();
+
+private:
+    TopScreen(io::Runtime& runtime, io::Fd fd, termios before, Handlers handlers);
+    void enter();
+    void leave();
+    void on_readable();
+    void write(std::string bytes);
+    void flush();
+    [[nodiscard]] std::string line_text(const TopLine& line) const;
+
+    io::Runtime& runtime_;
+    Handlers handlers_;
+    io::Fd fd_;
+    termios before_;
+    std::optional<io::WatchId> watch_;
+    TopKeys keys_;
+    std::vector<std::string> shown_;
+    TopSize shown_size_{0, 0};
+    std::string pending_;
+    bool missed_ = false;  // A frame while something was pending.
+    bool color_ = true;
+    bool utf8_ = true;
+};
+
+}  // namespace grapevine::apps
