@@ -14,10 +14,10 @@ extra_css: [manual.css]
 nav:
   - Home: index.md
   - Tutorials:
-      - install.md
-      - demo.md
-      - tutorial.md
-      - embedding.md
+      - tutorials/install.md
+      - tutorials/demo.md
+      - tutorials/tutorial.md
+      - tutorials/embedding.md
   - Guides:
       - guides/database.md
       - guides/sensor.md
@@ -30,45 +30,45 @@ nav:
       - guides/containers.md
       - guides/monitoring.md
   - Concepts:
-      - promises.md
-      - meshes.md
-      - closed-meshes.md
-      - nat.md
-      - failure-detection.md
-      - delivery.md
-      - forwarding.md
-      - topics.md
-      - testing.md
+      - concepts/promises.md
+      - concepts/meshes.md
+      - concepts/closed-meshes.md
+      - concepts/nat.md
+      - concepts/failure-detection.md
+      - concepts/delivery.md
+      - concepts/forwarding.md
+      - concepts/topics.md
+      - concepts/testing.md
   - Reference:
       - Running nodes:
-          - commands.md
-          - settings.md
-          - cli.md
-          - operations.md
-          - Addresses: addresses.md
-          - finding.md
-          - relay.md
-          - authority.md
+          - reference/commands.md
+          - reference/settings.md
+          - reference/cli.md
+          - reference/operations.md
+          - Addresses: reference/addresses.md
+          - reference/finding.md
+          - reference/relay.md
+          - reference/authority.md
       - Watching them:
-          - health.md
-          - console.md
-          - top.md
-          - Spans and telemetry: telemetry.md
-          - metrics.md
-          - collector.md
+          - reference/health.md
+          - reference/console.md
+          - reference/top.md
+          - Spans and telemetry: reference/telemetry.md
+          - reference/metrics.md
+          - reference/collector.md
       - Interfaces:
-          - Python: python.md
-          - C++: library.md
-          - C: c.md
-          - control-socket.md
-          - supervisor.md
-          - wire.md
+          - Python: reference/python.md
+          - C++: reference/library.md
+          - C: reference/c.md
+          - reference/control-socket.md
+          - reference/supervisor.md
+          - reference/wire.md
       - Testing:
-          - chaos.md
-          - battery.md
-          - nat-lab.md
-          - simulation.md
-          - profiling.md
+          - reference/chaos.md
+          - reference/battery.md
+          - reference/nat-lab.md
+          - reference/simulation.md
+          - reference/profiling.md
       - The project:
           - upgrading.md
           - security.md

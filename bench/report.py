@@ -56,7 +56,7 @@ SECTIONS = [
              Row("private memory, KiB", LESS, "private_kib_mean"), Row("wake-ups a second", LESS, "wakeups_per_s_mean")]),
     Section("Joining", "From the start of the last of 18 processes until all directories are whole.", "convergence.py --runs 3",
             [Row("median, ms", LESS, "converged_ms_p50")]),
-    Section("A death", "`kill -9` of one of 18 nodes. A host that falls silent takes [longer](failure-detection.md).", "kill.py --runs 3",
+    Section("A death", "`kill -9` of one of 18 nodes. A host that falls silent takes [longer](concepts/failure-detection.md).", "kill.py --runs 3",
             [Row("until all know, s", LESS, "all_survivors_s_p50"), Row("back after a restart, s", LESS, "back_everywhere_s_p50")]),
     Section("A request", "200 bytes and the reply, one at a time, on loopback. NATS has its server in between, and no encryption.",
             "request_latency.py --rounds 1 --count 10000",

@@ -1,4 +1,4 @@
-/* The C interface of grapevine (C99). docs/c.md is its guide, and examples/c a complete program.
+/* The C interface of grapevine (C99). docs/reference/c.md is its guide, and examples/c a complete program.
  *
  * THREADS. A node runs on a thread of its own, which never calls the application and never waits for it. Every function
  * may be called from any thread, though not from a signal handler. Only grapevine_start(), grapevine_stop() and
@@ -47,7 +47,7 @@ enum grapevine_code {
     GRAPEVINE_AGAIN = 7,  /* Too many operations are under way. Try again when you have received the end of one. */
     GRAPEVINE_CLOSED = 8, /* The node has stopped, or the handle is not open. */
     GRAPEVINE_RESET = 9,  /* The stream was reset by its peer, or is lost. */
-    /* How a message can fail; docs/delivery.md says what each promises. */
+    /* How a message can fail; docs/concepts/delivery.md says what each promises. */
     GRAPEVINE_UNKNOWN_MESH = 10,
     GRAPEVINE_NO_SUCH_NODE = 11,
     GRAPEVINE_AMBIGUOUS = 12,
@@ -89,7 +89,7 @@ enum grapevine_kind {
     /* `name` is the topic, `peer` the publisher, `time_ms` its Unix time; `epoch`, `offset`, `data`; headers as fields.
      */
     GRAPEVINE_EVENT = 4,
-    /* Events that will not come (docs/topics.md). `name` is the tenant, `peer` the publisher, `data` the reason. They
+    /* Events that will not come (docs/concepts/topics.md). `name` is the tenant, `peer` the publisher, `data` the reason. They
      * begin at `epoch` and `offset`, and end before the fields "to_epoch" and "to_offset". */
     GRAPEVINE_GAP = 5,
     /* All has come that the reachable holders had. `offset` counts the holders that may have more. */
@@ -100,7 +100,7 @@ enum grapevine_kind {
      * "address" and "service". From a watch, `name` is "joined", "updated", "left", "died", "stale", "suspected",
      * "refuted" or "expelled", and `data` a line for people. */
     GRAPEVINE_MEMBER = 8,
-    /* Something is wrong (docs/health.md): `name` is its code, `data` a sentence, `time_ms` its age; `flags`; the field
+    /* Something is wrong (docs/reference/health.md): `name` is its code, `data` a sentence, `time_ms` its age; `flags`; the field
      * "subject". */
     GRAPEVINE_ISSUE = 9,
     /* With the setting "log_to=queue": `name` is the site, `data` the message, `time_ms` its Unix time, and `code` the
@@ -195,7 +195,7 @@ void grapevine_free(const void* memory);
 /* ---- Nodes */
 
 /* Starts a node, which begins to look for its mesh. `settings` ends with NULL. Each is "KEY=VALUE", with the keys of
- * the configuration file (docs/c.md); repeat a key to give a list. "mesh" and "type" are required, or else "token" from
+ * the configuration file (docs/reference/c.md); repeat a key to give a list. "mesh" and "type" are required, or else "token" from
  * `grapevine invite`; then it waits up to "join_timeout" (30 s) to be admitted. Without "data_dir", nothing is kept.
  * The log goes to stderr, unless there is "log_to=queue". */
 grapevine_error* grapevine_start(const char* const* settings, grapevine_node* node);
@@ -283,12 +283,12 @@ grapevine_error* grapevine_finish(grapevine_node node, grapevine_handle stream);
 /* Gives up both directions, tells the peer `code`, and closes the handle. */
 grapevine_error* grapevine_reset(grapevine_node node, grapevine_handle stream, uint32_t code);
 
-/* Replaces the rules by which TCP connections are carried (docs/forwarding.md). `rules` are settings with the keys
+/* Replaces the rules by which TCP connections are carried (docs/concepts/forwarding.md). `rules` are settings with the keys
  * "expose", "allow", "proxy_protocol" and "forward". After an invalid rule, nothing has changed. After the error of an
  * address that cannot be listened at, all other rules hold. */
 grapevine_error* grapevine_set_forwarding(grapevine_node node, const char* const* rules);
 
-/* ---- Events (docs/topics.md). 65,536 of them, or 64 MiB, may wait to be stored; then GRAPEVINE_AGAIN. */
+/* ---- Events (docs/concepts/topics.md). 65,536 of them, or 64 MiB, may wait to be stored; then GRAPEVINE_AGAIN. */
 
 /* Appends up to 16 MiB to this node's log, in the order of the calls. DONE has `epoch` and `offset`, and comes when the
  * event is on disk, if the node has a data directory. After an error in DONE, it may be delivered all the same. */
@@ -301,7 +301,7 @@ grapevine_error* grapevine_publish(grapevine_node node, uint64_t tag, const char
 grapevine_error* grapevine_publish_many(grapevine_node node, uint64_t tag, const char* topic, const void* data,
                                         const uint32_t* sizes, size_t count, const grapevine_publish_options* options);
 
-/* Subscribes to the topics that match, such as "acme/orders/eu"; docs/topics.md has the wildcards. Take its items with
+/* Subscribes to the topics that match, such as "acme/orders/eu"; docs/concepts/topics.md has the wildcards. Take its items with
  * grapevine_read(). */
 grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription);

@@ -13,10 +13,10 @@ import cli_support as cli
 import nat_lab
 from manual_support import ROOT, STEP, Reader
 
-HERE = ["README.md", "docs/demo.md", "docs/tutorial.md", "docs/embedding.md", "python/README.md",
+HERE = ["README.md", "docs/tutorials/demo.md", "docs/tutorials/tutorial.md", "docs/tutorials/embedding.md", "python/README.md",
         *(f"docs/guides/{name}.md" for name in ("sensor", "workers", "relayed", "stolen", "peering"))]
 # These need a release or other servers. `scripts/interop` with this scenario runs them.
-ELSEWHERE = {"docs/install.md": "packaged", "docs/guides/service.md": "packaged", "docs/guides/containers.md": "packaged",
+ELSEWHERE = {"docs/tutorials/install.md": "packaged", "docs/guides/service.md": "packaged", "docs/guides/containers.md": "packaged",
              "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine"}
 BY_CI = {"In the sources"}  # scripts/up and scripts/test
 ROUTERS = {"server": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.

@@ -86,7 +86,7 @@ def installs(_home):
         machines = {name: Machine(stack, lab, name.lower()) for name in ("Debian", "Linux", "Python")}
         machines["Python"].say("apt-get install -y python3-venv")
         with Reader(machines.get) as reader:
-            reader.follow("docs/install.md")
+            reader.follow("docs/tutorials/install.md")
         machines["Debian"].say("apt-get install -y ./libgrapevine-dev_*_amd64.deb && ! ldd /usr/lib/libgrapevine.so | grep 'not found'")
         loaded = machines["Linux"].say("ldd /usr/local/bin/grapevine-tools")
         assert sum("=>" in line and "/lib/grapevine/" not in line for line in loaded.splitlines()) == 3, loaded

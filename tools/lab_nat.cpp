@@ -1,4 +1,5 @@
-// `grapevine lab nat`: hands over to the Python program of the lab, which the tests use too (docs/nat-lab.md).
+// `grapevine lab nat`: hands over to the Python program of the lab, which the tests use too
+// (docs/reference/nat-lab.md).
 
 #include <unistd.h>
 

@@ -1,8 +1,8 @@
 #pragma once
 
-/// Event streams (docs/topics.md). A publisher writes to its own log, also while it is offline. A subscriber gets every
-/// event once and in its publisher's order, or is told of a gap. An event whose only copy turns up after later ones
-/// were delivered comes late, with a lower position than they had.
+/// Event streams (docs/concepts/topics.md). A publisher writes to its own log, also while it is offline. A subscriber
+/// gets every event once and in its publisher's order, or is told of a gap. An event whose only copy turns up after
+/// later ones were delivered comes late, with a lower position than they had.
 ///
 /// A topic is "acme/orders/eu": up to 16 parts and 255 characters. The first part is the tenant
 /// ([a-z0-9][a-z0-9-]{0,62}); the others have letters, digits and "-_.:@=+". In a pattern, "*" stands for one part, and

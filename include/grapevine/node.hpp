@@ -20,9 +20,9 @@
 
 namespace grapevine {
 
-/// TCP and Unix connections of unchanged programs, carried through the mesh (docs/forwarding.md). An address is "PORT"
-/// (at 127.0.0.1), "HOST:PORT" or "/PATH". Each connection takes one file descriptor, and the library does not raise
-/// the limit of its process.
+/// TCP and Unix connections of unchanged programs, carried through the mesh (docs/concepts/forwarding.md). An address
+/// is "PORT" (at 127.0.0.1), "HOST:PORT" or "/PATH". Each connection takes one file descriptor, and the library does
+/// not raise the limit of its process.
 struct ForwardingOptions {
     std::vector<std::string> expose{};  ///< "pg=127.0.0.1:5432": offers the service `pg`, with this backend.
     /// "pg=mesh1.app": who may use it, as an id, "mesh.type" or "mesh". Nobody else may.
@@ -57,7 +57,7 @@ struct NodeOptions {
     /// Empty: nothing is kept.
     std::filesystem::path data_dir{};
     /// Finds nodes of the mesh on the local network by multicast DNS, and lets them and iroh endpoints find this one
-    /// (docs/finding.md).
+    /// (docs/reference/finding.md).
     bool mdns = false;
     /// Finds seeds that are only an id in the DNS, where iroh's name servers have them: "dns.iroh.link".
     std::string dns_origin{};
@@ -85,7 +85,7 @@ struct NodeOptions {
     /// does, the expiry of tickets alone depends on it.
     std::chrono::milliseconds clock_offset{0};
     /// For tests: programs of the same user may inject faults into this node through its control socket, such as lost
-    /// packets, a wrong clock or a full disk (docs/control-socket.md).
+    /// packets, a wrong clock or a full disk (docs/reference/control-socket.md).
     bool allow_faults = false;
     /// How often a quiet neighbour is probed: 1 to 15 s, and at most a third of `staleness`. An idle node's cost falls
     /// in proportion.
@@ -93,7 +93,7 @@ struct NodeOptions {
     /// A member that stops answering is dropped by all within 1.5 intervals + M * (3.5 s + 2 lag), plus the time that
     /// gossip takes. `lag` is how late the nodes' timers run, and M = min(8, 1 + lag / 50 ms). So with the default and
     /// without overload that is 5 s. This holds if one of its neighbours survives and still hears others, and round
-    /// trips take less than 160 ms. docs/failure-detection.md has the other cases.
+    /// trips take less than 160 ms. docs/concepts/failure-detection.md has the other cases.
     ///
     /// Topics look for spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends
     /// after 30 intervals, or after the peer's timeout if that is shorter.
@@ -106,17 +106,18 @@ struct NodeOptions {
     /// h. The shorter setting of its two ends counts.
     std::chrono::milliseconds stream_outage{60000};
     /// What all open streams may hold of unread and unacknowledged data, in MiB; at least 1. Windows shrink as it fills
-    /// (docs/delivery.md).
+    /// (docs/concepts/delivery.md).
     std::uint32_t stream_memory_mib = 512;
     /// Speak the protocol of n0's dumbpipe, too, also in a closed mesh. Rules of `forwarding` may then allow
-    /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/forwarding.md). It counts as one of `alpns`.
+    /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/concepts/forwarding.md). It counts as one of
+    /// `alpns`.
     bool dumbpipe = false;
     ForwardingOptions forwarding{};
     EventLogOptions events{};
-    /// Joins a closed mesh, as `grapevine invite` prints it (docs/closed-meshes.md). It gives mesh, type, authority and
-    /// a seed. Unless `data_dir` has a ticket already, Node::start() waits for the issuer's answer, and no other node
-    /// on its loop runs meanwhile. Without `data_dir`, each start uses the token again. It is a secret, and is never
-    /// logged.
+    /// Joins a closed mesh, as `grapevine invite` prints it (docs/concepts/closed-meshes.md). It gives mesh, type,
+    /// authority and a seed. Unless `data_dir` has a ticket already, Node::start() waits for the issuer's answer, and
+    /// no other node on its loop runs meanwhile. Without `data_dir`, each start uses the token again. It is a secret,
+    /// and is never logged.
     ///
     /// Errors of Node::start(): invalid (cut short, mistyped, or for another mesh or type), denied (used up, expired or
     /// withdrawn), failed (no answer), busy (another node lives in `data_dir`).
@@ -170,7 +171,7 @@ struct NodeEvent {
     std::string detail;  ///< Accusers by name, reason, delay: one line for people.
 };
 
-/// Something that is wrong with a node while it lasts; docs/health.md has the codes, and what to do.
+/// Something that is wrong with a node while it lasts; docs/reference/health.md has the codes, and what to do.
 struct Issue {
     std::string code;       ///< "no_neighbor": for programs; never renamed.
     std::string subject;    ///< What it is about: an id, an address, a file. May be empty.
@@ -248,7 +249,7 @@ struct MessageId {
     friend auto operator<=>(const MessageId&, const MessageId&) = default;
 };
 
-/// How a message ended; docs/delivery.md says what each ending promises.
+/// How a message ended; docs/concepts/delivery.md says what each ending promises.
 struct Delivery {
     enum class Ending {
         acknowledged,
@@ -273,7 +274,7 @@ struct Delivery {
     std::vector<std::uint8_t> payload{};  ///< The reply to a request, or the receiver's text.
     MessageId message{};
 };
-/// The name of an ending, as docs/delivery.md has it: "acknowledged", "unknown_mesh", ...
+/// The name of an ending, as docs/concepts/delivery.md has it: "acknowledged", "unknown_mesh", ...
 [[nodiscard]] std::string_view to_text(Delivery::Ending ending);
 
 /// A message for this node.
@@ -356,10 +357,11 @@ public:
     [[nodiscard]] std::vector<Issue> issues() const;
     /// Called once when an issue begins and once when it has ended; the node logs both in any case.
     void on_issue(std::function<void(const IssueEvent&)> listener);
-    /// Watches the directory of another mesh of the fabric through one gateway of it (docs/delivery.md): it tells what
-    /// it knows, each member's digest as it was signed, so that it can withhold but not forge. Another gateway
-    /// follows when one ends, falls silent or breaks a rule. Of a closed mesh a ticket to visit it is needed. Errors:
-    /// invalid (no name of a mesh, or the own one) and exhausted (16 watched already). Watching twice is watching.
+    /// Watches the directory of another mesh of the fabric through one gateway of it (docs/concepts/delivery.md): it
+    /// tells what it knows, each member's digest as it was signed, so that it can withhold but not forge. Another
+    /// gateway follows when one ends, falls silent or breaks a rule. Of a closed mesh a ticket to visit it is needed.
+    /// Errors: invalid (no name of a mesh, or the own one) and exhausted (16 watched already). Watching twice is
+    /// watching.
     Status watch_mesh(std::string_view mesh);
     void unwatch_mesh(std::string_view mesh);
     /// Members of a watched mesh, by name; their age is what the gateway said, and the time since.
@@ -376,8 +378,8 @@ public:
     /// Gives this node another ticket while it runs: of its own mesh, or of one that it visits. With an authority the
     /// own mesh is closed by that one alone, and whom it does not admit is put out. Errors leave everything as it was.
     Status admit(std::string_view ticket, std::string_view authority = {});
-    /// For a change of the mesh's authority (docs/closed-meshes.md): tickets of this one count as well, or not any
-    /// more.
+    /// For a change of the mesh's authority (docs/concepts/closed-meshes.md): tickets of this one count as well, or not
+    /// any more.
     Status trust(std::string_view authority);
     Status distrust(std::string_view authority);
     /// Tells the mesh a record that `grapevine mesh revoke` has printed. Its tickets are void at once. Errors: it is

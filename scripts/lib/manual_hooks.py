@@ -14,7 +14,7 @@ PYTHON = ROOT / "python/README.md"
 
 
 def on_files(files, config):
-    files.append(File.generated(config, "python.md", content=PYTHON.read_text() + "\n<!-- generated: python -->"))
+    files.append(File.generated(config, "reference/python.md", content=PYTHON.read_text() + "\n<!-- generated: python -->"))
     return files
 
 
@@ -24,7 +24,7 @@ def on_page_markdown(markdown, page, **_):
     def rewrite(link):
         target = (folder / link[2].partition("#")[0]).resolve()
         if target == PYTHON:
-            return f"[{link[1]}]({os.path.relpath(ROOT / 'docs/python.md', folder)})"
+            return f"[{link[1]}]({os.path.relpath(ROOT / 'docs/reference/python.md', folder)})"
         if target.is_relative_to(ROOT / "docs"):
             return link[0]
         if not target.exists():

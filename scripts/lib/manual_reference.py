@@ -51,9 +51,9 @@ def metrics():
 
 def spans():
     """Their descriptions are written by hand, so this only checks that none is missing."""
-    page = (ROOT / "docs/telemetry.md").read_text()
+    page = (ROOT / "docs/reference/telemetry.md").read_text()
     for name in re.findall(r'SpanSpec \w+\{"([\w.]+)"', (ROOT / "src/telemetry/catalogue.hpp").read_text()):
-        assert f"`{name}`" in page or f"`.{name.rpartition('.')[2]}`" in page, f"docs/telemetry.md lacks the span {name}"
+        assert f"`{name}`" in page or f"`.{name.rpartition('.')[2]}`" in page, f"docs/reference/telemetry.md lacks the span {name}"
     return []
 
 

@@ -12,7 +12,7 @@ from bundling import VERSION, libraries_of, machine_of, run, stem, write_licence
 ARCHITECTURES = {"x86_64": ("amd64", "lib64/ld-linux-x86-64.so.2"), "aarch64": ("arm64", "lib/ld-linux-aarch64.so.1")}
 OF_EVERY_LINUX = {"libc", "libm", "libgcc_s"}
 OF_DEBIAN = OF_EVERY_LINUX | {"libgnutls", "libsodium", "libcares", "libz", "libsqlite3"}  # The packages depend on them.
-GLIBC_MAX = 2, 34  # docs/install.md promises it.
+GLIBC_MAX = 2, 34  # docs/tutorials/install.md promises it.
 IMAGE_USER = 65532  # As in the distroless images.
 DOCS = "share/doc/grapevine"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Every span that a node can make, by name. docs/telemetry.md describes them with their attributes.
+// Every span that a node can make, by name. docs/reference/telemetry.md describes them with their attributes.
 
 #include "telemetry/span.hpp"
 

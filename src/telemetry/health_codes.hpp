@@ -1,9 +1,9 @@
 #pragma once
 
-// Every kind of issue that a node can have (health.hpp). docs/health.md has a row for each: what it means, and what to
-// do. A test compares both.
+// Every kind of issue that a node can have (health.hpp). docs/reference/health.md has a row for each: what it means,
+// and what to do. A test compares both.
 //
-// To add one: a member here, its name and severity in health_codes.cpp, its row in docs/health.md.
+// To add one: a member here, its name and severity in health_codes.cpp, its row in docs/reference/health.md.
 
 #include <cstdint>
 #include <string_view>

@@ -92,9 +92,9 @@ TEST(HealthBoard, WhatNobodySawIsNoNews) {
     EXPECT_EQ(calls, 3);  // Two beginnings and an end, which was taken back before it was told.
 }
 
-// The codes in the table of docs/health.md, with their severities: lines that begin with "| `".
+// The codes in the table of docs/reference/health.md, with their severities: lines that begin with "| `".
 std::set<std::string> documented() {
-    std::ifstream file("docs/health.md");
+    std::ifstream file("docs/reference/health.md");
     std::set<std::string> rows;
     for (std::string line; std::getline(file, line);) {
         std::istringstream words(line);

@@ -1,8 +1,8 @@
 #pragma once
 
 // All metrics that a node exports, and the mapping from its internal counters, such as "quic.dropped_bad_token", to
-// their data points. docs/telemetry.md describes them. Units are UCUM. Everything that was refused or lost is in one
-// metric, mesh.drops, by layer and cause, so that one query shows it all.
+// their data points. docs/reference/telemetry.md describes them. Units are UCUM. Everything that was refused or lost is
+// in one metric, mesh.drops, by layer and cause, so that one query shows it all.
 
 #include <cstdint>
 #include <span>

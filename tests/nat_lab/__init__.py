@@ -1,4 +1,4 @@
-"""A laboratory of networks: real programs on hosts behind real kinds of NAT. docs/nat-lab.md explains it."""
+"""A laboratory of networks: real programs on hosts behind real kinds of NAT. docs/reference/nat-lab.md explains it."""
 
 from nat_lab.lab import CARRIER_LAN, HOME_LAN, Host, Lab, Site, Unavailable, why_not
 from nat_lab.nat import KINDS

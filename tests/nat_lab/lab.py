@@ -1,4 +1,4 @@
-"""Builds a lab, and runs programs on its hosts. docs/nat-lab.md has examples."""
+"""Builds a lab, and runs programs on its hosts. docs/reference/nat-lab.md has examples."""
 
 import json
 import os

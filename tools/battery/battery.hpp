@@ -1,7 +1,7 @@
 #pragma once
 
 // The named tests of `grapevine test`, which run against a live cluster. Each reports what it measured or what is
-// wrong. docs/battery.md describes them for users.
+// wrong. docs/reference/battery.md describes them for users.
 //
 // To add a test, write its function in one of the *_tests.cpp, declare it here, and add a row to battery.cpp.
 

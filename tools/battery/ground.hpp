@@ -34,7 +34,7 @@ inline constexpr base::Duration kRepeatMax = std::chrono::seconds(60);
 // A process that the supervisor knows.
 struct Place {
     std::string name, mesh, type, data_dir;
-    std::string state;         // As docs/supervisor.md has it.
+    std::string state;         // As docs/reference/supervisor.md has it.
     bool is_asked_to = false;  // Somebody wanted it to end.
     [[nodiscard]] bool has_ended() const { return state == "ended"; }
 };

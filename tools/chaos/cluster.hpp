@@ -49,7 +49,7 @@ struct Neighbor {
 struct View {
     std::vector<Member> members;  // Of its own mesh, with itself.
     std::vector<Neighbor> neighbors;
-    std::vector<std::string> issues;  // Codes, as docs/health.md has them.
+    std::vector<std::string> issues;  // Codes, as docs/reference/health.md has them.
     std::vector<std::string> buried;  // Whom it declared dead since it started, once for each time.
 };
 

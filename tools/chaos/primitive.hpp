@@ -1,7 +1,7 @@
 #pragma once
 
 // The table of the kinds of faults: each one's name and parameters, who must detect it, and how soon. The simulator and
-// real clusters implement the same kinds. docs/chaos.md lists them for users.
+// real clusters implement the same kinds. docs/reference/chaos.md lists them for users.
 //
 // Rules
 //  1. A fault acts on packets, processes, clocks or disks, never on the state of a node or of the test.

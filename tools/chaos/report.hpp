@@ -1,6 +1,6 @@
 #pragma once
 
-// The report of a soak as JSON. docs/chaos.md describes its members.
+// The report of a soak as JSON. docs/reference/chaos.md describes its members.
 
 #include <string>
 #include <string_view>

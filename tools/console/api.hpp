@@ -1,7 +1,8 @@
 #pragma once
 
-// GET /api/...: the queries over HTTP, as docs/collector.md describes them. Errors are {"error":{"code","message"}}
-// with 400 for a parameter that breaks its rule, 404 for what is not in the store, 503 for a query that took too long.
+// GET /api/...: the queries over HTTP, as docs/reference/collector.md describes them. Errors are
+// {"error":{"code","message"}} with 400 for a parameter that breaks its rule, 404 for what is not in the store, 503 for
+// a query that took too long.
 
 #include <functional>
 #include <vector>

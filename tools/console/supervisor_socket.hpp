@@ -1,7 +1,7 @@
 #pragma once
 
-// Connects the console to the supervisor of `grapevine up` (docs/supervisor.md). It feeds the supervisor's `watch` and
-// `list` into the world, and turns actions into its operations.
+// Connects the console to the supervisor of `grapevine up` (docs/reference/supervisor.md). It feeds the supervisor's
+// `watch` and `list` into the world, and turns actions into its operations.
 //
 // Rules
 //  1. It uses the supervisor in the given directory, or else this user's only one

@@ -129,7 +129,7 @@ TEST(LargeMesh, AMeshBootsOnOneStarvedCore) {
     EXPECT_EQ(mesh.wait_until_whole(0s), 0s);
 }
 
-// The bound of docs/failure-detection.md, which include/grapevine/node.hpp promises.
+// The bound of docs/concepts/failure-detection.md, which include/grapevine/node.hpp promises.
 TEST(LargeMesh, TheTimeToAVerdictFollowsItsFormula) {
     const paths::LinkMonitorConfig links;
     const base::Duration suspicion = directory::Config{}.suspicion_max;

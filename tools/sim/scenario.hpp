@@ -1,8 +1,8 @@
 #pragma once
 
 // A scenario describes a simulated network, a timeline of events, and the expected results. It is read from TOML;
-// docs/simulation.md describes every key. The error for an unknown key, a wrong type or a value out of range names the
-// file, the line and the key.
+// docs/reference/simulation.md describes every key. The error for an unknown key, a wrong type or a value out of range
+// names the file, the line and the key.
 
 #include <cstdint>
 #include <optional>

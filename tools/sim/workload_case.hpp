@@ -2,7 +2,7 @@
 
 // A failed workload, saved as a file. It holds the seed, which determines the nodes and their network, and each
 // operation explicitly. So adding an operation to the table does not change saved cases. The cases in tools/sim/cases
-// are regression tests; docs/simulation.md explains how to make one.
+// are regression tests; docs/reference/simulation.md explains how to make one.
 
 #include <string>
 #include <string_view>

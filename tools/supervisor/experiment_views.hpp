@@ -1,6 +1,6 @@
 #pragma once
 
-// Answers and events about experiments as lines of JSON. docs/supervisor.md is their specification.
+// Answers and events about experiments as lines of JSON. docs/reference/supervisor.md is their specification.
 
 #include <deque>
 #include <string>

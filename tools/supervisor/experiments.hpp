@@ -1,7 +1,7 @@
 #pragma once
 
 // Runs the experiments that clients request. Each is a child process with the command that a user would type,
-// `grapevine chaos` or `grapevine test`, which reports its events (docs/chaos.md).
+// `grapevine chaos` or `grapevine test`, which reports its events (docs/reference/chaos.md).
 //
 // Rules
 //  1. One runs at a time. Faults end with their command, and the command ends with this process (spawn_process.hpp).

@@ -1,6 +1,6 @@
 #pragma once
 
-// Serves the operations of docs/supervisor.md on supervisor.sock in the run directory.
+// Serves the operations of docs/reference/supervisor.md on supervisor.sock in the run directory.
 //
 // It behaves like a node's control socket (host/control/control_server.hpp), and is registered while it listens
 // (host/control/supervisor_registry.hpp). Input never reaches a path, an environment or a command line unchecked. A

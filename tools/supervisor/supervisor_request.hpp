@@ -1,6 +1,6 @@
 #pragma once
 
-// Decodes the requests of the supervisor's socket, which docs/supervisor.md specifies.
+// Decodes the requests of the supervisor's socket, which docs/reference/supervisor.md specifies.
 //
 // The names of meshes and types are checked with wire::parse_name, so none can escape a directory or become an option.
 // Besides them, only numbers and the parsed parts of an experiment (experiment_request.hpp) reach a command line.

@@ -1,6 +1,7 @@
 #pragma once
 
-// The answers and events of the supervisor's socket as lines of JSON. docs/supervisor.md is their specification.
+// The answers and events of the supervisor's socket as lines of JSON. docs/reference/supervisor.md is their
+// specification.
 
 #include <optional>
 #include <string>

@@ -1,4 +1,4 @@
-// Loads that clients of the control socket ask for, and what is said of them there (docs/control-socket.md).
+// Loads that clients of the control socket ask for, and what is said of them there (docs/reference/control-socket.md).
 
 #include <cmath>
 

@@ -133,7 +133,7 @@ Command mesh_trust_command() {
             .details =
                 "The first step of changing a mesh's authority: every node trusts the new one beside the old one. Then "
                 "every node is given a ticket of the new one, and then every node distrusts the old one. "
-                "docs/authority.md has the steps. AUTHORITY is a public id, or a file of grapevine mesh "
+                "docs/reference/authority.md has the steps. AUTHORITY is a public id, or a file of grapevine mesh "
                 "create.",
             .codes = kTrustCodes,
             .flags = {kToFlag, kJsonFlag},

@@ -30,7 +30,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr base::Duration kSupervisorAnswers = std::chrono::seconds(1);
 constexpr std::string_view kAsk = R"({"op":"health"})";
-constexpr std::string_view kAskSupervisor = R"({"op":"list"})";  // docs/supervisor.md
+constexpr std::string_view kAskSupervisor = R"({"op":"list"})";  // docs/reference/supervisor.md
 
 // One node and what it says; or why it says nothing, which is no good news.
 struct Patient {
@@ -184,7 +184,8 @@ Command health_command() {
             .summary = "say whether the running nodes of this machine are well, and what is wrong",
             .details =
                 "Asks all running nodes of this user on this machine, or the one that --node or --data-dir names. "
-                "Nodes of `grapevine up` that have crashed are ill, too. docs/health.md has each issue, what it means "
+                "Nodes of `grapevine up` that have crashed are ill, too. docs/reference/health.md has each issue, what "
+                "it means "
                 "and what to do.",
             .codes =
                 "0 no node has a critical issue, 1 one has, 2 usage, 3 one still looks "

@@ -210,7 +210,7 @@ Command relay_command() {
         .flags =
             {{"--listen", cli::Arity::many, "ADDR:PORT", "where to listen; port 0 chooses", kRelayListen},
              {"--url", cli::Arity::many, "URL",
-              "by which clients know this relay, if not by an address of this machine (docs/relay.md)"},
+              "by which clients know this relay, if not by an address of this machine (docs/reference/relay.md)"},
              {"--discovery", cli::Arity::many, "ADDR:PORT",
               "where to tell clients their address, over UDP, or off (default: port 7842 of each --listen but "
               "loopback)"},

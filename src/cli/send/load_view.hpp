@@ -1,6 +1,6 @@
 #pragma once
 
-// Reads and prints a node's reports about a load that it generates (`produce` in docs/control-socket.md).
+// Reads and prints a node's reports about a load that it generates (`produce` in docs/reference/control-socket.md).
 
 #include <cstdint>
 #include <filesystem>
@@ -45,7 +45,7 @@ public:
     static constexpr base::Duration kRetry = std::chrono::seconds(1);
     static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
 
-    // `request` is a `produce` of docs/control-socket.md.
+    // `request` is a `produce` of docs/reference/control-socket.md.
     LoadFollower(io::Runtime& runtime, std::filesystem::path data_dir, std::string request);
     ~LoadFollower();
     LoadFollower(const LoadFollower&) = delete;

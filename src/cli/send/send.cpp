@@ -17,7 +17,7 @@ namespace {
 
 using boost::json::object;
 
-// docs/delivery.md.
+// docs/concepts/delivery.md.
 constexpr Ending kEndings[] = {
     {"unknown_mesh", "no such mesh is known", cli::Exit::not_found},
     {"no_such_node", "no such node", cli::Exit::not_found},

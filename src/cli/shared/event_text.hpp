@@ -1,7 +1,7 @@
 #pragma once
 
-// Formats the events of the supervisor and of nodes for people (`watch` in docs/supervisor.md and
-// docs/control-socket.md).
+// Formats the events of the supervisor and of nodes for people (`watch` in docs/reference/supervisor.md and
+// docs/reference/control-socket.md).
 
 #include <functional>
 #include <string>

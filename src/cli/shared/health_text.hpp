@@ -1,6 +1,6 @@
 #pragma once
 
-// Formats a node's health for people (`health` in docs/control-socket.md). All commands use this text.
+// Formats a node's health for people (`health` in docs/reference/control-socket.md). All commands use this text.
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // A blocking client for the control socket of a node or of the supervisor. It sends and receives lines without
-// interpreting them; docs/control-socket.md and docs/supervisor.md describe their content.
+// interpreting them; docs/reference/control-socket.md and docs/reference/supervisor.md describe their content.
 //
 // Every call has a deadline. For use in an event loop, wait until fd() is readable and call try_line(), which never
 // blocks.

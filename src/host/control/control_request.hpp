@@ -1,6 +1,6 @@
 #pragma once
 
-// The requests of the control socket, decoded. docs/control-socket.md is their specification.
+// The requests of the control socket, decoded. docs/reference/control-socket.md is their specification.
 
 #include <cstdint>
 #include <optional>

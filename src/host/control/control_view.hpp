@@ -1,6 +1,6 @@
 #pragma once
 
-// A control socket's own counters as JSON: "control" of docs/control-socket.md.
+// A control socket's own counters as JSON: "control" of docs/reference/control-socket.md.
 
 #include <boost/json/object.hpp>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Encodes lookups and the known meshes as the JSON of docs/control-socket.md.
+// Encodes lookups and the known meshes as the JSON of docs/reference/control-socket.md.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Decodes and encodes the request `fault` of a node's control socket (docs/control-socket.md).
+// Decodes and encodes the request `fault` of a node's control socket (docs/reference/control-socket.md).
 
 #include <string>
 

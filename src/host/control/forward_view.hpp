@@ -1,6 +1,6 @@
 #pragma once
 
-// The answers to `forwarding`, `connections`, `dial` and `dialled` of docs/control-socket.md.
+// The answers to `forwarding`, `connections`, `dial` and `dialled` of docs/reference/control-socket.md.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Encodes a node's health for the control socket (docs/control-socket.md) and for the log.
+// Encodes a node's health for the control socket (docs/reference/control-socket.md) and for the log.
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The ledger of a node, its loop and its process as the JSON of docs/control-socket.md.
+// The ledger of a node, its loop and its process as the JSON of docs/reference/control-socket.md.
 
 #include <string>
 

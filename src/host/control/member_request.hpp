@@ -1,6 +1,6 @@
 #pragma once
 
-// The requests of the control socket that manage a closed mesh (docs/control-socket.md).
+// The requests of the control socket that manage a closed mesh (docs/reference/control-socket.md).
 
 #include <optional>
 #include <string>

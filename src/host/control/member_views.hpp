@@ -1,6 +1,6 @@
 #pragma once
 
-// Carries out the requests that manage a closed mesh, and encodes their answers (docs/control-socket.md).
+// Carries out the requests that manage a closed mesh, and encodes their answers (docs/reference/control-socket.md).
 
 #include <string>
 

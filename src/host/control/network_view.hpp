@@ -1,6 +1,6 @@
 #pragma once
 
-// Encodes what a node knows about its NAT, relays and addresses as the JSON of docs/control-socket.md.
+// Encodes what a node knows about its NAT, relays and addresses as the JSON of docs/reference/control-socket.md.
 
 #include <string>
 

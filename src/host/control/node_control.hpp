@@ -1,6 +1,6 @@
 #pragma once
 
-// The operations of the control socket (docs/control-socket.md) on a mesh node.
+// The operations of the control socket (docs/reference/control-socket.md) on a mesh node.
 
 #include <filesystem>
 #include <functional>

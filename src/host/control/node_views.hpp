@@ -1,6 +1,6 @@
 #pragma once
 
-// A node's views and events as the JSON of docs/control-socket.md.
+// A node's views and events as the JSON of docs/reference/control-socket.md.
 
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Encodes the answer to `grapevine why` as the JSON of docs/control-socket.md.
+// Encodes the answer to `grapevine why` as the JSON of docs/reference/control-socket.md.
 
 #include <string>
 

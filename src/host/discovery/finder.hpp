@@ -1,6 +1,6 @@
 #pragma once
 
-// The interface of a discovery mechanism. docs/finding.md explains how to add one.
+// The interface of a discovery mechanism. docs/reference/finding.md explains how to add one.
 
 #include <functional>
 #include <vector>

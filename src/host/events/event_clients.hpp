@@ -1,8 +1,8 @@
 #pragma once
 
-// The clients of the control socket that publish or subscribe (docs/control-socket.md). Each has a socket of its own.
-// It sends *frames*: a length of four bytes, big-endian, and as many bytes. It gets lines of JSON, and after that of an
-// event its payload and a newline.
+// The clients of the control socket that publish or subscribe (docs/reference/control-socket.md). Each has a socket of
+// its own. It sends *frames*: a length of four bytes, big-endian, and as many bytes. It gets lines of JSON, and after
+// that of an event its payload and a newline.
 //
 // Nothing is dropped. A publisher's socket is not read while its log is busy, and a subscriber's events are not taken
 // while its socket is full.

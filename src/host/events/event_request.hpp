@@ -1,6 +1,6 @@
 #pragma once
 
-// The requests of the control socket that are about event streams (docs/control-socket.md).
+// The requests of the control socket that are about event streams (docs/reference/control-socket.md).
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Events, gaps and topics as the control socket shows them (docs/control-socket.md).
+// Events, gaps and topics as the control socket shows them (docs/reference/control-socket.md).
 
 #include <functional>
 #include <map>

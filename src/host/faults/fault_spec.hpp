@@ -1,6 +1,6 @@
 #pragma once
 
-// Describes one fault that a node injects into itself. docs/control-socket.md has its JSON.
+// Describes one fault that a node injects into itself. docs/reference/control-socket.md has its JSON.
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node exposes, to whom, and what it forwards, as users write it (docs/forwarding.md).
+// What a node exposes, to whom, and what it forwards, as users write it (docs/concepts/forwarding.md).
 
 #include <cstdint>
 #include <map>

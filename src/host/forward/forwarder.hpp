@@ -1,7 +1,8 @@
 #pragma once
 
-// Carries the TCP and Unix connections of unchanged programs over streams by name (docs/forwarding.md). It *exposes*
-// local backends as services, and *forwards* local listeners to services. It uses the node as any application does.
+// Carries the TCP and Unix connections of unchanged programs over streams by name (docs/concepts/forwarding.md). It
+// *exposes* local backends as services, and *forwards* local listeners to services. It uses the node as any application
+// does.
 //
 // Rules
 //  1. A stream is accepted only if a rule names its caller, and once its backend has accepted. Otherwise it is refused

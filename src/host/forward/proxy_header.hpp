@@ -1,6 +1,6 @@
 #pragma once
 
-// The header of the PROXY protocol, version 2, by which a backend learns who calls (docs/forwarding.md).
+// The header of the PROXY protocol, version 2, by which a backend learns who calls (docs/concepts/forwarding.md).
 
 #include "base/bytes.hpp"
 #include "host/stack/caller.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
 // HTTP proxies: which one the environment names for a server, and the CONNECT exchange (RFC 9110, section 9.3.6).
-// There is no input or output here; client_stream.hpp does that. docs/relay.md has the rules for users.
+// There is no input or output here; client_stream.hpp does that. docs/reference/relay.md has the rules for users.
 //
 // Rules
 //  1. https_proxy counts for servers with TLS, and http_proxy for others. A WebSocket without TLS takes https_proxy if

@@ -1,7 +1,8 @@
 #pragma once
 
-// The UDP sockets at which a relay tells clients their public address (QUIC address discovery; docs/relay.md). The
-// protocol and its limits for strangers are those of a quic::Endpoint (net/quic/connection_discovery.cpp).
+// The UDP sockets at which a relay tells clients their public address (QUIC address discovery;
+// docs/reference/relay.md). The protocol and its limits for strangers are those of a quic::Endpoint
+// (net/quic/connection_discovery.cpp).
 
 #include <cstdint>
 #include <memory>

@@ -1,7 +1,8 @@
 #pragma once
 
-// The health issues of one relay that a node uses: `relay_unreachable` and `certificate_expiring` (docs/health.md).
-// Their subject is the relay's URL. This class has no timer: RelayLinks asks it whenever a link has changed.
+// The health issues of one relay that a node uses: `relay_unreachable` and `certificate_expiring`
+// (docs/reference/health.md). Their subject is the relay's URL. This class has no timer: RelayLinks asks it whenever a
+// link has changed.
 //
 // Rules
 //  1. A relay that the node needs is an issue while its link says that it is unreachable. Of another relay, such as

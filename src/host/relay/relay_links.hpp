@@ -1,7 +1,7 @@
 #pragma once
 
-// A node's connections to relays (docs/relay.md). Those to its home relay and a spare one are permanent. Those to the
-// relays of other nodes are opened on demand.
+// A node's connections to relays (docs/reference/relay.md). Those to its home relay and a spare one are permanent.
+// Those to the relays of other nodes are opened on demand.
 //
 // Rules
 //  1. net/relay/home_relay.hpp says which relay is home. Latency is measured by GET /ping, with more candidates than

@@ -1,5 +1,5 @@
 // Each way into a node of a closed mesh, tried by a stranger, by a member, and after it was opened by name.
-// docs/closed-meshes.md lists the ways.
+// docs/concepts/closed-meshes.md lists the ways.
 
 #include <gtest/gtest.h>
 

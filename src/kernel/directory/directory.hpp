@@ -2,7 +2,7 @@
 
 // The members of a mesh: a table of digests, which are signed node records with a sequence number. Gossip and
 // anti-entropy (reconcile.hpp) keep it up to date. Suspicion and refutation are those of SWIM (Das, Gupta, Motivala
-// 2002), with signatures. docs/failure-detection.md describes the whole, and gives the time to a verdict.
+// 2002), with signatures. docs/concepts/failure-detection.md describes the whole, and gives the time to a verdict.
 //
 // Accepting messages
 //  1. A digest or an accusation counts only if its signature holds, it is for this mesh, its author is admitted and

@@ -1,7 +1,8 @@
 #pragma once
 
 // Decides which discovered addresses to try ("address lookup" in iroh). Discovery mechanisms such as multicast DNS,
-// pkarr and the DNS give *hints*: an id, its addresses and a lifetime. docs/finding.md explains how to add a mechanism.
+// pkarr and the DNS give *hints*: an id, its addresses and a lifetime. docs/reference/finding.md explains how to add a
+// mechanism.
 //
 // Hints are unverified. The handshake proves the key, so a false hint can only waste time, or direct packets at a third
 // party. These rules limit both:

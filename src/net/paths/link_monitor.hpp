@@ -1,7 +1,7 @@
 #pragma once
 
 // Probes the links to this node's neighbours, and reports those that stop answering. This is SWIM's direct probe, on
-// connections that exist anyway. docs/failure-detection.md has the time to a verdict.
+// connections that exist anyway. docs/concepts/failure-detection.md has the time to a verdict.
 //
 // Rules
 //  1. All links share one tick, so that a node wakes once for all of them. At a tick, each link that was quiet for half

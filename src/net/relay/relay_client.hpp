@@ -1,7 +1,7 @@
 #pragma once
 
-// The sans-IO client of one connection to a relay, in versions 2 and 3 of iroh's relay protocol (docs/relay.md). It
-// sends the HTTP upgrade, proves its key, carries datagrams, and detects a dead relay.
+// The sans-IO client of one connection to a relay, in versions 2 and 3 of iroh's relay protocol
+// (docs/reference/relay.md). It sends the HTTP upgrade, proves its key, carries datagrams, and detects a dead relay.
 //
 // Rules (the times are iroh's)
 //  1. The relay has `handshake_timeout` to accept the client.

@@ -1,7 +1,7 @@
 #pragma once
 
-// A sans-IO relay server, in versions 2 and 3 of iroh's relay protocol (docs/relay.md). It forwards datagrams between
-// clients that have proven their keys, and handles everything above TCP and TLS. The owner moves the bytes:
+// A sans-IO relay server, in versions 2 and 3 of iroh's relay protocol (docs/reference/relay.md). It forwards datagrams
+// between clients that have proven their keys, and handles everything above TCP and TLS. The owner moves the bytes:
 //
 //   put(client, bytes read) -> write to the clients in fresh() that have much queued or lacks_room() -> settle()
 //   for all of take_waiting(): gather(), write, sent() -> disconnect() all of take_ended()

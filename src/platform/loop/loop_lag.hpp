@@ -1,7 +1,7 @@
 #pragma once
 
 // Measures how late the event loop runs, and why. Peers suspect a node that is briefly silent
-// (docs/failure-detection.md), so a stalled loop does harm.
+// (docs/concepts/failure-detection.md), so a stalled loop does harm.
 //
 //  1. A *slow turn* is a callback that took kNoticed or more, including the work that it deferred. Its CPU time shows
 //     whether it computed or blocked.

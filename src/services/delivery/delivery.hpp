@@ -1,7 +1,7 @@
 #pragma once
 
-// The delivery service: messages and requests by name (docs/delivery.md). This class connects the outbox and the inbox
-// (mesh_delivery.hpp) to the kernel and to the application. A Carrier moves their frames to and from peers.
+// The delivery service: messages and requests by name (docs/concepts/delivery.md). This class connects the outbox and
+// the inbox (mesh_delivery.hpp) to the kernel and to the application. A Carrier moves their frames to and from peers.
 
 #include <functional>
 #include <map>

@@ -106,7 +106,8 @@ bool Checker::is_owed(Subscriber& subscriber, const wire::LogId& log, wire::Posi
                       const IsHeld& is_held) {
     const Received& received = subscriber.logs[log];
     if (std::ranges::binary_search(received.events, position)) return false;
-    // docs/topics.md, limits: a second restore may take the marker of the first one before a reader has seen it.
+    // docs/concepts/topics.md, limits: a second restore may take the marker of the first one before a reader has seen
+    // it.
     const auto is_older_but_higher = [&](const auto& other) {
         return other.first > position && other.second.number < subscriber.first;
     };

@@ -1,7 +1,7 @@
 #pragma once
 
 // All of a node's event streams, without input or output: its logs, what it serves of them, its keeper and its
-// subscriptions. docs/topics.md says what is promised, and docs/design/0010-topics.md how.
+// subscriptions. docs/concepts/topics.md says what is promised, and docs/design/0010-topics.md how.
 //
 // Inputs only note what is to be done. The owner calls run() for as long as has_work() holds, at the end of a turn.
 

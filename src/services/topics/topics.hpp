@@ -1,7 +1,7 @@
 #pragma once
 
-// The service of event streams (docs/topics.md). It connects the engine (engine.hpp) to the kernel: its links to
-// streams, its holders to the directory, and its questions about rights to the admission tickets.
+// The service of event streams (docs/concepts/topics.md). It connects the engine (engine.hpp) to the kernel: its links
+// to streams, its holders to the directory, and its questions about rights to the admission tickets.
 
 #include <functional>
 #include <map>

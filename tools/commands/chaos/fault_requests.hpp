@@ -1,7 +1,7 @@
 #pragma once
 
-// Translates a fault into requests to nodes (`fault` in docs/control-socket.md) and to the supervisor
-// (docs/supervisor.md). These are pure functions.
+// Translates a fault into requests to nodes (`fault` in docs/reference/control-socket.md) and to the supervisor
+// (docs/reference/supervisor.md). These are pure functions.
 
 #include <functional>
 #include <string>

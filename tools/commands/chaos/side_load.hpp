@@ -1,8 +1,8 @@
 #pragma once
 
 // Generates traffic between real nodes while faults are active. One node of each mesh sends to the next mesh, or to its
-// own if there is only one. Each round asks a node for a load (`produce` in docs/control-socket.md), and adds up the
-// outcomes. A round whose sender is killed is counted separately.
+// own if there is only one. Each round asks a node for a load (`produce` in docs/reference/control-socket.md), and adds
+// up the outcomes. A round whose sender is killed is counted separately.
 //
 // Each sender has a thread, and stop() ends them all.
 

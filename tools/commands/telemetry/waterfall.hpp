@@ -18,7 +18,7 @@ namespace grapevine::apps {
 
 enum class Attributes : std::uint8_t { hidden, shown };
 
-// `trace` as the collector gives it (docs/collector.md).
+// `trace` as the collector gives it (docs/reference/collector.md).
 std::vector<std::string> waterfall_lines(const Terminal& terminal, const boost::json::object& trace,
                                          Attributes attributes);
 

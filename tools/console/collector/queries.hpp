@@ -1,7 +1,7 @@
 #pragma once
 
-// The read-only queries of the store, with the JSON results of docs/collector.md. A query returns at most kRowsMax
-// rows, and fails as busy after kTimeMax.
+// The read-only queries of the store, with the JSON results of docs/reference/collector.md. A query returns at most
+// kRowsMax rows, and fails as busy after kTimeMax.
 //
 // Times are microseconds since the epoch, and durations and offsets are nanoseconds. Both are exact as JSON numbers.
 

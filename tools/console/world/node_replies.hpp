@@ -1,7 +1,7 @@
 #pragma once
 
-// Decodes the answers and events of control sockets (docs/control-socket.md) for the world. Unknown members are
-// ignored. A row without an id, a name or a mesh is an error.
+// Decodes the answers and events of control sockets (docs/reference/control-socket.md) for the world. Unknown members
+// are ignored. A row without an id, a name or a mesh is an error.
 
 #include <optional>
 #include <string_view>

@@ -11,8 +11,8 @@
 namespace grapevine::console {
 
 // One message for each span `mesh.deliver` with an outcome. Only the sender's span is used: a message that fails has no
-// other, and its receiver may export elsewhere. Nodes trace only some messages (docs/telemetry.md), so counts are a
-// lower bound.
+// other, and its receiver may export elsewhere. Nodes trace only some messages (docs/reference/telemetry.md), so counts
+// are a lower bound.
 std::vector<MessageSample> messages_in(const otlp::Decoded<otlp::SpanRow>& spans);
 
 // The health issues of each node that exports the gauge `mesh.health.issues`; none if it is healthy. The gauge has only

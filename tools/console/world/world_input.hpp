@@ -31,7 +31,7 @@ struct LoadFact {
     std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this incarnation.
 };
 
-// Something that is wrong with a node, by its own report (docs/health.md).
+// Something that is wrong with a node, by its own report (docs/reference/health.md).
 struct IssueFact {
     std::string code;
     std::string subject;
@@ -39,7 +39,7 @@ struct IssueFact {
     std::string text;
 };
 
-// What a node said as it happened (docs/control-socket.md, `watch`).
+// What a node said as it happened (docs/reference/control-socket.md, `watch`).
 struct MeshEvent {
     enum class Kind : std::uint8_t {
         joined,

@@ -1,5 +1,5 @@
 // What the console's server says, as types. The source is docs/design/0003-console.md; of traces, metrics and logs
-// docs/collector.md. Members that a later server adds are ignored; enumerations may hold values that these pages do not
+// docs/reference/collector.md. Members that a later server adds are ignored; enumerations may hold values that these pages do not
 // know, and are shown as they are.
 
 export type NodeState = 'member' | 'suspected' | 'dead' | 'left' | 'unknown';
@@ -382,7 +382,7 @@ export interface Metric {
 
 export type ExperimentKind = 'chaos-run' | 'chaos-soak' | 'test';
 
-// What a fault, a soak or tests tell as they go on; docs/chaos.md and docs/supervisor.md list them.
+// What a fault, a soak or tests tell as they go on; docs/reference/chaos.md and docs/reference/supervisor.md list them.
 export interface ExperimentEvent {
   event: string;
   at: number; // unix_ms
