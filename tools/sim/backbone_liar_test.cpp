@@ -45,19 +45,19 @@ public:
 
     // A lie of a random kind, by one of the three.
     void lie() {
-        const std::array speakers{world_.stranger(0), world_.stranger(1), world_.gateway(kLyingMesh, 0)};
-        const std::size_t speaker = speakers[rng_.index(speakers.size())];
+        const std::array originators{world_.stranger(0), world_.stranger(1), world_.gateway(kLyingMesh, 0)};
+        const std::size_t originator = originators[rng_.index(originators.size())];
         switch (rng_.below(10)) {
-            case 0: return world_.broadcast(speaker, garbage());
-            case 1: return world_.broadcast(speaker, corrupted());
-            case 2: return world_.broadcast(speaker, overheard());
-            case 3: return speak_for_others(speaker);
-            case 4: return name_others_only(speaker);
-            case 5: return speak_of_another_fabric(speaker);
-            case 6: return invent_meshes(speaker);
-            case 7: return invent_speakers(speaker);
-            case 8: return shout(speaker);
-            default: return repeat_invention(speaker);
+            case 0: return world_.broadcast(originator, garbage());
+            case 1: return world_.broadcast(originator, corrupted());
+            case 2: return world_.broadcast(originator, overheard());
+            case 3: return speak_for_others(originator);
+            case 4: return name_others_only(originator);
+            case 5: return speak_of_another_fabric(originator);
+            case 6: return invent_meshes(originator);
+            case 7: return invent_originators(originator);
+            case 8: return shout(originator);
+            default: return repeat_invention(originator);
         }
     }
 
@@ -93,8 +93,8 @@ private:
     }
     base::SecretKey fresh_key() { return key_of(100'000 + ++keys_, rng_); }
     std::size_t some_mesh() { return 1 + rng_.index(kMeshes - 1); }
-    void say(std::size_t speaker, const base::SecretKey& key, const wire::Summary& summary) {
-        world_.broadcast(speaker, wire::sign(key, summary).envelope);
+    void say(std::size_t originator, const base::SecretKey& key, const wire::Summary& summary) {
+        world_.broadcast(originator, wire::sign(key, summary).envelope);
     }
 
     base::Bytes garbage() {
@@ -113,55 +113,55 @@ private:
         return bytes;
     }
     // As a gateway of a mesh in which it is not, alone or with the true ones.
-    void speak_for_others(std::size_t speaker) {
+    void speak_for_others(std::size_t originator) {
         const std::size_t mesh = some_mesh();
-        const base::SecretKey& key = world_.key(speaker);
+        const base::SecretKey& key = world_.key(originator);
         wire::Summary forged = summary(mesh, key.id());
         for (std::size_t n = 0; n < 2 && rng_.chance(0.5); ++n)
             forged.gateways.push_back(world_.addr(world_.gateway(mesh, n)));
-        say(speaker, key, forged);
+        say(originator, key, forged);
     }
-    void name_others_only(std::size_t speaker) {
+    void name_others_only(std::size_t originator) {
         const std::size_t mesh = some_mesh();
-        say(speaker, fresh_key(), summary(mesh, world_.key(world_.gateway(mesh, 0)).id()));
+        say(originator, fresh_key(), summary(mesh, world_.key(world_.gateway(mesh, 0)).id()));
     }
-    void speak_of_another_fabric(std::size_t speaker) {
-        wire::Summary other = summary(some_mesh(), world_.key(speaker).id());
+    void speak_of_another_fabric(std::size_t originator) {
+        wire::Summary other = summary(some_mesh(), world_.key(originator).id());
         other.fabric = "elsewhere";
-        say(speaker, world_.key(speaker), other);
+        say(originator, world_.key(originator), other);
     }
-    void invent_meshes(std::size_t speaker) {
+    void invent_meshes(std::size_t originator) {
         for (std::size_t i = 0; i < 5; ++i) {
             const base::SecretKey key = fresh_key();
             wire::Summary invented = summary(0, key.id());
             invented.mesh = "invented-" + std::to_string(keys_);
             invented_.push_back({key, invented});
-            say(speaker, key, invented);
+            say(originator, key, invented);
         }
     }
     // They name each other, and so more and more of them.
-    void invent_speakers(std::size_t speaker) {
+    void invent_originators(std::size_t originator) {
         const std::size_t mesh = some_mesh();
-        base::EndpointId before = world_.key(speaker).id();
+        base::EndpointId before = world_.key(originator).id();
         for (std::size_t i = 0; i < 4; ++i) {
             const base::SecretKey key = fresh_key();
             wire::Summary forged = summary(mesh, key.id());
             forged.gateways.push_back({before, {}});
             before = key.id();
-            say(speaker, key, forged);
+            say(originator, key, forged);
         }
     }
-    void shout(std::size_t speaker) {
+    void shout(std::size_t originator) {
         const base::SecretKey key = fresh_key();
         for (std::size_t i = 0; i < 12; ++i)
-            say(speaker, key, summary(some_mesh(), key.id()));
+            say(originator, key, summary(some_mesh(), key.id()));
     }
     // Other words with the sequence of one that may be gone meanwhile.
-    void repeat_invention(std::size_t speaker) {
+    void repeat_invention(std::size_t originator) {
         if (invented_.empty()) return;
         auto& [key, invented] = invented_[rng_.index(invented_.size())];
         invented.members = {{"broker", static_cast<std::uint32_t>(++said_)}};
-        say(speaker, key, invented);
+        say(originator, key, invented);
     }
 
     void expect_known(std::size_t gateway, std::size_t mesh, std::uint64_t seed) {
@@ -221,7 +221,7 @@ TEST(BackboneLiars, MovesNoMeshThatDoesNotLie) {
     for (const Refusal cause :
          {Refusal::malformed, Refusal::oversized, Refusal::unknown_kind, Refusal::bad_signature, Refusal::other_fabric,
           Refusal::not_newer, Refusal::after_removal, Refusal::own_echo, Refusal::not_a_gateway, Refusal::rate_limited,
-          Refusal::table_full, Refusal::speakers_full})
+          Refusal::table_full, Refusal::originators_full})
         EXPECT_GT(refused[static_cast<std::size_t>(cause)], 0U) << fabric::name(cause) << " was not tried";
     EXPECT_GT(displaced, 0U) << "inventions displace their own kind";
 }

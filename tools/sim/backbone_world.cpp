@@ -32,9 +32,9 @@ void add(fabric::Counters& sum, const fabric::Counters& other) {
     sum.gone_stale += other.gone_stale;
     sum.gone_displaced += other.gone_displaced;
     sum.gone_moved += other.gone_moved;
-    sum.speakers_displaced += other.speakers_displaced;
-    sum.speakers_superseded += other.speakers_superseded;
-    sum.graves_displaced += other.graves_displaced;
+    sum.originators_displaced += other.originators_displaced;
+    sum.originators_superseded += other.originators_superseded;
+    sum.tombstones_displaced += other.tombstones_displaced;
 }
 
 }  // namespace

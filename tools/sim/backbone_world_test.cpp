@@ -38,7 +38,7 @@ TEST(BackboneWorld, AllKnowAllWithinSecondsOfTheBoot) {
     EXPECT_LE(*known, 10s);
 }
 
-TEST(BackboneWorld, AMeshCostsWhatOneSpeakerCosts) {
+TEST(BackboneWorld, AMeshCostsWhatOneOriginatorCosts) {
     BackboneWorld world(shape_of(20, 100));
     world.boot();
     world.run_for(60s);

@@ -42,7 +42,6 @@ std::uint64_t of(const std::array<std::uint64_t, kFrameClasses>& counts, FrameCl
     return counts[static_cast<std::size_t>(frames)];
 }
 
-// Invariant 8.
 TEST(RateLimits, EachPeerAndClassHasABurstAndARate) {
     RateLimits limits(config_of(8));
     EXPECT_EQ(taken(limits, 1, FrameClass::hello, 0s), 2U);

@@ -5,7 +5,7 @@
 // steps.
 //
 // The first byte that the opener writes is a tag, which tells the other side which service the stream is for. Tags
-// below kFirstServiceTag belong to the frames of src/kernel/wire. A stream with a higher tag that no service takes is
+// below kFirstServiceTag belong to the built-in frames. A stream with a higher tag that no service takes is
 // reset. The peer is authenticated, and admitted if the mesh is closed. A session has at most 100 streams of each side
 // at a time, for all services together, besides those that are isolated. No stream has a timeout.
 //

@@ -11,7 +11,7 @@
 
 namespace grapevine::quic {
 
-// Of a bidirectional stream. Linux's TCP begins with the same, and the largest frame of src/kernel/wire fits.
+// Of a bidirectional stream. Linux's TCP begins with the same, and the largest frame of a session fits.
 inline constexpr std::uint64_t kFirstStreamWindow = 64U << 10U;
 // What write() takes of an isolated stream beyond the peer's credit, and the smallest share of the budget.
 inline constexpr std::uint64_t kStreamShareMin = 16U << 10U;

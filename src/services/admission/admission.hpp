@@ -84,9 +84,9 @@ public:
                                      const base::EndpointId& authority) override {
         return present().admits_foreign(author, digest, authority);
     }
-    fabric::Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
-                              base::ByteView ticket) override {
-        return present().speaker(signer, mesh, authority, ticket);
+    fabric::Admission originator(const base::EndpointId& signer, std::string_view mesh,
+                                 const base::EndpointId& authority, base::ByteView ticket) override {
+        return present().originator(signer, mesh, authority, ticket);
     }
     fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override {
         return present().member(digest, authority);

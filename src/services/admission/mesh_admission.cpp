@@ -167,8 +167,8 @@ bool MeshAdmission::admits(const base::EndpointId& author, const wire::Digest& d
     return std::holds_alternative<admission::Grant>(verdict);
 }
 
-fabric::Admission MeshAdmission::speaker(const base::EndpointId& signer, std::string_view mesh,
-                                         const base::EndpointId& authority, base::ByteView ticket) {
+fabric::Admission MeshAdmission::originator(const base::EndpointId& signer, std::string_view mesh,
+                                            const base::EndpointId& authority, base::ByteView ticket) {
     if (mesh == mesh_ && !gatekeeper_.trusts(authority)) return fabric::Admission::refused;
     return judge_foreign(mesh, authority, {signer, admission::Use::member, node::kGatewayType, ticket});
 }

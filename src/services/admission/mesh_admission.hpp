@@ -99,8 +99,8 @@ public:
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
     // For other meshes. Tickets are judged at the time of the last at().
-    fabric::Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
-                              base::ByteView ticket) override;
+    fabric::Admission originator(const base::EndpointId& signer, std::string_view mesh,
+                                 const base::EndpointId& authority, base::ByteView ticket) override;
     fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override;
     // The same of a digest that is not signed on its own: its signed message was.
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,

@@ -20,8 +20,8 @@ public:
     fabric::Admission admits_foreign(const base::EndpointId&, const wire::Digest&, const base::EndpointId&) override {
         return fabric::Admission::admitted;
     }
-    fabric::Admission speaker(const base::EndpointId&, std::string_view, const base::EndpointId&,
-                              base::ByteView) override {
+    fabric::Admission originator(const base::EndpointId&, std::string_view, const base::EndpointId&,
+                                 base::ByteView) override {
         return fabric::Admission::admitted;
     }
     fabric::Admission member(const wire::SignedMessage&, const base::EndpointId&) override {

@@ -50,7 +50,7 @@ std::vector<wire::HoldingMesh> Finder::backbone_meshes() const {
     for (const auto& [name, mesh] : lookups_.backbone().table().meshes()) {
         const auto heard_at = [](const auto& entry) { return entry.second.heard_at; };
         const wire::MeshHoldings& holdings =
-            std::ranges::max_element(mesh.speakers, {}, heard_at)->second.summary.holdings;
+            std::ranges::max_element(mesh.originators, {}, heard_at)->second.summary.holdings;
         if (name != context_.config.mesh && (!holdings.tenants.empty() || mesh.authority))
             meshes.push_back({name, holdings, mesh.authority.has_value()});
     }

@@ -180,8 +180,8 @@ std::vector<wire::EndpointAddr> Backbone::bootstrap() const {
     std::for_each(others.begin(), others.end(), add);
     for (const auto& [name, mesh] : table_.meshes()) {
         if (peers.size() >= kBootstrapMax) break;
-        for (const auto& [id, speaker] : mesh.speakers)
-            std::for_each(speaker.summary.gateways.begin(), speaker.summary.gateways.end(), add);
+        for (const auto& [id, originator] : mesh.originators)
+            std::for_each(originator.summary.gateways.begin(), originator.summary.gateways.end(), add);
     }
     return peers;
 }
@@ -191,10 +191,10 @@ std::vector<MeshRow> Backbone::snapshot(base::TimePoint now) const {
     for (const auto& [name, mesh] : table_.meshes()) {
         if (name == config_.mesh) continue;
         MeshRow row{name, table_.sides(name), {}, mesh.authority, base::Duration::max()};
-        for (const auto& [id, speaker] : mesh.speakers) {
-            if (now - speaker.heard_at >= row.age) continue;
-            row.age = now - speaker.heard_at;
-            row.members = speaker.summary.members;
+        for (const auto& [id, originator] : mesh.originators) {
+            if (now - originator.heard_at >= row.age) continue;
+            row.age = now - originator.heard_at;
+            row.members = originator.summary.members;
         }
         rows.push_back(std::move(row));
     }
@@ -246,9 +246,9 @@ std::optional<Refusal> Backbone::verify(const wire::SignedSummary& heard) const 
     if (!names(summary, heard.signer)) return Refusal::not_a_gateway;
     if (contradicts_pin(summary)) return Refusal::other_authority;
     if (!summary.authority) return std::nullopt;
-    const bool admitted =
-        config_.admits != nullptr &&
-        config_.admits->speaker(heard.signer, summary.mesh, *summary.authority, summary.ticket) == Admission::admitted;
+    const bool admitted = config_.admits != nullptr &&
+                          config_.admits->originator(heard.signer, summary.mesh, *summary.authority, summary.ticket) ==
+                              Admission::admitted;
     return admitted ? std::nullopt : std::optional(Refusal::not_admitted);
 }
 

@@ -23,7 +23,7 @@ using testing::id;
 constexpr std::uint32_t kSigners = 6;  // Key number 1 is the node itself.
 constexpr std::size_t kStepsMax = 200;
 constexpr base::Duration kStale = 189s;
-constexpr base::Duration kGrave = 20min;
+constexpr base::Duration kTombstone = 20min;
 
 // What the table should hold of each signer, the long way round.
 struct ReferenceModel {
@@ -37,14 +37,14 @@ struct ReferenceModel {
     };
     std::map<std::uint32_t, Signer> signers;
 
-    static void bury(Signer& s, base::TimePoint now) {
+    static void add_tombstone(Signer& s, base::TimePoint now) {
         s.alive = false;
         s.buried = true;
-        s.until = now + kGrave;
+        s.until = now + kTombstone;
     }
     void pass(base::TimePoint now) {
         for (auto& [n, s] : signers) {
-            if (s.alive && s.until <= now) bury(s, now);
+            if (s.alive && s.until <= now) add_tombstone(s, now);
             if (s.buried && s.until <= now) s = {};
         }
     }
@@ -56,22 +56,22 @@ struct ReferenceModel {
         s = {true, false, mesh, sequence, gateways, now + kStale};
         for (auto& [m, other] : signers)
             if (m != n && other.alive && other.mesh == mesh && other.gateways.contains(n) && !gateways.contains(m))
-                bury(other, now);
+                add_tombstone(other, now);
     }
 };
 
 BackboneConfig config_for(bool tiny, Admits& admits) {
     BackboneConfig config = testing::config();
     config.mesh = "m0";
-    config.grave_life = kGrave;
+    config.tombstone_life = kTombstone;
     config.summaries_per_signer = {1000, 1'000'000};
-    config.new_speakers = {1000, 1'000'000};
+    config.new_originators = {1000, 1'000'000};
     if (!tiny) return config;
     config.meshes_max = 2;
-    config.speakers_max = 2;
-    config.graves_max = 3;
+    config.originators_max = 2;
+    config.tombstones_max = 3;
     config.summaries_per_signer = {1, 3};
-    config.new_speakers = {2, 8};
+    config.new_originators = {2, 8};
     config.pins = {{"m2", id(70)}};
     config.admits = &admits;
     return config;
@@ -189,26 +189,26 @@ private:
             ++alive;
             const auto mesh = backbone_.table().meshes().find(s.mesh);
             GRAPEVINE_ASSERT(mesh != backbone_.table().meshes().end(), "both know the mesh");
-            const auto speaker = mesh->second.speakers.find(id(n));
-            GRAPEVINE_ASSERT(speaker != mesh->second.speakers.end(), "both know the speaker");
-            GRAPEVINE_ASSERT(speaker->second.summary.sequence.value == s.sequence, "at the same sequence");
+            const auto originator = mesh->second.originators.find(id(n));
+            GRAPEVINE_ASSERT(originator != mesh->second.originators.end(), "both know the originator");
+            GRAPEVINE_ASSERT(originator->second.summary.sequence.value == s.sequence, "at the same sequence");
         }
         std::size_t held = 0;
         for (const auto& [name, mesh] : backbone_.table().meshes()) {
-            held += mesh.speakers.size();
+            held += mesh.originators.size();
             check_sides(name, mesh);
         }
         GRAPEVINE_ASSERT(held == alive, "and nobody else");
         const auto buried = std::count_if(model_.signers.begin(), model_.signers.end(),
                                           [](const auto& entry) { return entry.second.buried; });
-        GRAPEVINE_ASSERT(backbone_.table().graves() == static_cast<std::size_t>(buried), "the same graves");
+        GRAPEVINE_ASSERT(backbone_.table().tombstones() == static_cast<std::size_t>(buried), "the same tombstones");
     }
 
     // Each gateway that is named is of one side.
     void check_sides(const std::string& name, const Mesh& mesh) {
         std::set<base::EndpointId> named;
-        for (const auto& [signer, speaker] : mesh.speakers)
-            for (const auto& gateway : speaker.summary.gateways)
+        for (const auto& [signer, originator] : mesh.originators)
+            for (const auto& gateway : originator.summary.gateways)
                 named.insert(gateway.id);
         std::size_t listed = 0;
         for (const Side& side : backbone_.table().sides(name)) {
@@ -221,9 +221,9 @@ private:
 
     void check_bounds() {
         GRAPEVINE_ASSERT(backbone_.table().meshes().size() <= 2, "meshes are bounded");
-        GRAPEVINE_ASSERT(backbone_.table().graves() <= 3, "graves are bounded");
+        GRAPEVINE_ASSERT(backbone_.table().tombstones() <= 3, "tombstones are bounded");
         for (const auto& [name, mesh] : backbone_.table().meshes()) {
-            GRAPEVINE_ASSERT(!mesh.speakers.empty() && mesh.speakers.size() <= 2, "speakers are bounded");
+            GRAPEVINE_ASSERT(!mesh.originators.empty() && mesh.originators.size() <= 2, "originators are bounded");
             GRAPEVINE_ASSERT(name != "m2" || mesh.authority == id(70), "a pinned authority is the only one");
             check_sides(name, mesh);
         }

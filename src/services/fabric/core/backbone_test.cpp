@@ -94,20 +94,20 @@ TEST(Backbone, ReplayedSummariesAreRefused) {
     EXPECT_EQ(gateway.out, (Effects{Refused{id(99), Refusal::after_removal}})) << "also after it was stale";
     gateway.hear(9, summary("mesh2", 12, {9}), at(202s));
     EXPECT_EQ(gateway.out, (Effects{MeshAppeared{"mesh2"}}));
-    EXPECT_EQ(gateway.backbone.table().graves(), 0U);
+    EXPECT_EQ(gateway.backbone.table().tombstones(), 0U);
 }
 
-TEST(Backbone, GravesEndAndAreBounded) {
+TEST(Backbone, TombstonesEndAndAreBounded) {
     BackboneConfig c = config();
-    c.graves_max = 2;
+    c.tombstones_max = 2;
     Gateway gateway(1, c);
     for (std::uint32_t n = 10; n < 13; ++n)
         gateway.hear(n, summary("mesh" + std::to_string(n), 10, {n}), at(0s));
     gateway.run_until(at(200s));
-    EXPECT_EQ(gateway.backbone.table().graves(), 2U);
-    EXPECT_EQ(gateway.backbone.counters().graves_displaced, 1U);
+    EXPECT_EQ(gateway.backbone.table().tombstones(), 2U);
+    EXPECT_EQ(gateway.backbone.counters().tombstones_displaced, 1U);
     gateway.run_until(at(189s + 10min));
-    EXPECT_EQ(gateway.backbone.table().graves(), 0U);
+    EXPECT_EQ(gateway.backbone.table().tombstones(), 0U);
     EXPECT_FALSE(gateway.backbone.next_deadline());
 }
 
@@ -124,7 +124,7 @@ TEST(Backbone, ANeighborWhoseClockWentBackIsRemindedOfItsLastWords) {
         gateway.hear(behind, at(200s));
         reminders += pick<Remind>(gateway.out).size();
     }
-    EXPECT_EQ(reminders, 8U) << "also by its grave, and not without end";
+    EXPECT_EQ(reminders, 8U) << "also by its tombstone, and not without end";
 }
 
 TEST(Backbone, AKeySpeaksForOneMesh) {
@@ -150,9 +150,9 @@ TEST(Backbone, ASignerIsLimited) {
     EXPECT_EQ(gateway.backbone.counters().accepted, 9U);
 }
 
-TEST(Backbone, NewSpeakersAreLimitedAllTogether) {
+TEST(Backbone, NewOriginatorsAreLimitedAllTogether) {
     BackboneConfig c = config();
-    c.new_speakers = {1, 3};
+    c.new_originators = {1, 3};
     Gateway gateway(1, c);
     for (std::uint32_t n = 10; n < 14; ++n)
         gateway.hear(n, summary("mesh" + std::to_string(n), 1, {n}), at(0s));
@@ -169,7 +169,7 @@ TEST(Backbone, AMeshSplitInTwoShowsBothSides) {
     gateway.hear(11, summary("mesh2", 1, {11, 12}), at(10s));
     EXPECT_EQ(gateway.backbone.route("mesh2", at(10s)), (std::vector{Side{addrs({11, 12})}}))
         << "10 named 11, which says that 10 is not on duty";
-    EXPECT_EQ(gateway.backbone.counters().speakers_superseded, 1U);
+    EXPECT_EQ(gateway.backbone.counters().originators_superseded, 1U);
     gateway.hear(10, summary("mesh2", 2, {10, 13}), at(11s));
     EXPECT_EQ(gateway.backbone.route("mesh2", at(11s)), (std::vector{Side{addrs({11, 12})}, Side{addrs({10, 13})}}));
     EXPECT_EQ(gateway.backbone.snapshot(at(12s)).at(0).sides.size(), 2U);
@@ -182,30 +182,30 @@ TEST(Backbone, StrangersDoNotSupersedeWhoDidNotNameThem) {
     Gateway gateway;
     gateway.hear(10, summary("mesh2", 1, {10, 11}), at(0s));
     gateway.hear(66, summary("mesh2", 1, {66, 11}), at(1s));
-    EXPECT_EQ(gateway.backbone.counters().speakers_superseded, 0U);
+    EXPECT_EQ(gateway.backbone.counters().originators_superseded, 0U);
     wire::Summary false_addrs = summary("mesh2", 2, {66, 10});
     false_addrs.gateways[1].addrs = {base::SocketAddr::v4(6, 6, 6, 6, 666)};
     gateway.hear(66, false_addrs, at(2s));
     const auto sides = gateway.backbone.route("mesh2", at(2s));
     ASSERT_EQ(sides.size(), 1U);
-    EXPECT_EQ(sides[0].gateways, (std::vector{addr(10), addr(11), addr(66)})) << "the first speaker's word on 10";
+    EXPECT_EQ(sides[0].gateways, (std::vector{addr(10), addr(11), addr(66)})) << "the first originator's word on 10";
 }
 
-TEST(Backbone, TheFirstSpeakersOfAMeshAreNotPushedOut) {
+TEST(Backbone, TheFirstOriginatorsOfAMeshAreNotPushedOut) {
     Gateway gateway;
     gateway.hear(10, summary("mesh2", 1, {10, 11, 12}), at(0s));
     // Strangers that name each other.
     for (std::uint32_t n = 60; n < 80; ++n)
         gateway.hear(n, summary("mesh2", 1, {n, n ^ 1U}), at(1s));
-    EXPECT_EQ(gateway.refused(Refusal::speakers_full), 15U);
+    EXPECT_EQ(gateway.refused(Refusal::originators_full), 15U);
     EXPECT_EQ(gateway.backbone.route("mesh2", at(1s))[0].gateways, addrs({10, 11, 12}));
-    // Those that the first speaker named find a place.
+    // Those that the first originator named find a place.
     gateway.hear(11, summary("mesh2", 1, {10, 11, 12}), at(2s));
     gateway.hear(12, summary("mesh2", 1, {10, 11, 12}), at(2s));
-    EXPECT_EQ(gateway.backbone.counters().speakers_displaced, 2U);
-    const auto& speakers = gateway.backbone.table().meshes().at("mesh2").speakers;
-    EXPECT_EQ(speakers.size(), 6U);
-    EXPECT_TRUE(speakers.contains(id(10)) && speakers.contains(id(11)) && speakers.contains(id(12)));
+    EXPECT_EQ(gateway.backbone.counters().originators_displaced, 2U);
+    const auto& originators = gateway.backbone.table().meshes().at("mesh2").originators;
+    EXPECT_EQ(originators.size(), 6U);
+    EXPECT_TRUE(originators.contains(id(10)) && originators.contains(id(11)) && originators.contains(id(12)));
 }
 
 // Invariant 3.

@@ -64,14 +64,14 @@ std::vector<wire::Summary> Gateway::spoken() const {
     return result;
 }
 
-Admission FakeAdmits::speaker(const EndpointId& signer, std::string_view /*mesh*/, const EndpointId& authority,
-                              base::ByteView /*ticket*/) {
+Admission FakeAdmits::originator(const EndpointId& signer, std::string_view /*mesh*/, const EndpointId& authority,
+                                 base::ByteView /*ticket*/) {
     const auto known = authority_of.find(signer);
     return known != authority_of.end() && known->second == authority ? Admission::admitted : Admission::refused;
 }
 
 Admission FakeAdmits::member(const wire::SignedMessage& digest, const EndpointId& authority) {
-    return speaker(digest.signer, {}, authority, {});
+    return originator(digest.signer, {}, authority, {});
 }
 
 }  // namespace grapevine::fabric::testing

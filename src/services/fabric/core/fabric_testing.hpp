@@ -105,8 +105,8 @@ struct Gateway {
 // Admits whom it is told to.
 struct FakeAdmits : Admits {
     std::map<EndpointId, EndpointId> authority_of;  // Of each admitted node.
-    Admission speaker(const EndpointId& signer, std::string_view mesh, const EndpointId& authority,
-                      base::ByteView ticket) override;
+    Admission originator(const EndpointId& signer, std::string_view mesh, const EndpointId& authority,
+                         base::ByteView ticket) override;
     Admission member(const wire::SignedMessage& digest, const EndpointId& authority) override;
 };
 

@@ -17,7 +17,7 @@ std::string_view name(Refusal refusal) {
     static constexpr std::array<std::string_view, kRefusals> kNames{
         "malformed",     "oversized",       "unknown_version", "unknown_kind",  "bad_signature", "bad_name",
         "other_fabric",  "duplicate",       "not_newer",       "after_removal", "own_echo",      "implausible",
-        "not_a_gateway", "other_authority", "not_admitted",    "rate_limited",  "table_full",    "speakers_full",
+        "not_a_gateway", "other_authority", "not_admitted",    "rate_limited",  "table_full",    "originators_full",
     };
     return refusal < Refusal::count_ ? kNames[static_cast<std::size_t>(refusal)] : "unknown";
 }

@@ -48,8 +48,8 @@ class Admits {
 public:
     virtual ~Admits() = default;
     // Whether `signer` is a member of the mesh that `authority` closes, by the ticket that came with its summary.
-    virtual Admission speaker(const base::EndpointId& signer, std::string_view mesh, const base::EndpointId& authority,
-                              base::ByteView ticket) = 0;
+    virtual Admission originator(const base::EndpointId& signer, std::string_view mesh,
+                                 const base::EndpointId& authority, base::ByteView ticket) = 0;
     // Whether the author of a digest is a member of the digest's mesh, which `authority` closes.
     virtual Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) = 0;
 };
@@ -99,12 +99,12 @@ struct BackboneConfig {
     base::Duration used_for = std::chrono::minutes(10);
     // Long enough that a recorded summary is of little use, short enough for a gateway that comes back with a clock
     // behind: nobody tells it how high its sequence was.
-    base::Duration grave_life = std::chrono::minutes(10);
+    base::Duration tombstone_life = std::chrono::minutes(10);
     std::size_t meshes_max = 1024;
-    std::size_t speakers_max = 6;  // Of a mesh: both sides of a split one.
-    std::size_t graves_max = 4096;
+    std::size_t originators_max = 6;  // Of a mesh: both sides of a split one.
+    std::size_t tombstones_max = 4096;
     base::RateLimit summaries_per_signer{1, 8};
-    base::RateLimit new_speakers{50, 2048};  // All together; the burst is a whole fabric that greets a newcomer.
+    base::RateLimit new_originators{50, 2048};  // All together; the burst is a whole fabric that greets a newcomer.
 
     base::VerificationMemo* verified = nullptr;  // Shared, outlives the backbone; null: every signature is verified.
     Contexts* contexts = nullptr;                // Null: no summary carries a context.
@@ -144,7 +144,7 @@ enum class Refusal : std::uint8_t {
     not_admitted,
     rate_limited,
     table_full,
-    speakers_full,
+    originators_full,
     count_,
 };
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
@@ -234,9 +234,9 @@ struct Counters {
     std::uint64_t gone_stale = 0;
     std::uint64_t gone_displaced = 0;
     std::uint64_t gone_moved = 0;
-    std::uint64_t speakers_displaced = 0;
-    std::uint64_t speakers_superseded = 0;
-    std::uint64_t graves_displaced = 0;
+    std::uint64_t originators_displaced = 0;
+    std::uint64_t originators_superseded = 0;
+    std::uint64_t tombstones_displaced = 0;
 
     [[nodiscard]] std::uint64_t operator[](Refusal refusal) const { return refused[static_cast<std::size_t>(refusal)]; }
     [[nodiscard]] std::uint64_t operator[](Occasion occasion) const { return said[static_cast<std::size_t>(occasion)]; }

@@ -26,25 +26,26 @@ base::Duration MeshTable::staleness() const {
 
 std::optional<Refusal> MeshTable::screen(const base::EndpointId& signer, std::string_view mesh, wire::Sequence sequence,
                                          base::TimePoint now) const {
-    const Speaker* known = find(signer);
+    const Originator* known = find(signer);
     if (known != nullptr) {
         if (sequence == known->summary.sequence) return Refusal::duplicate;
         if (sequence < known->summary.sequence) return Refusal::not_newer;
         if (known->bucket.empty(config_.summaries_per_signer, now)) return Refusal::rate_limited;
-    } else if (const auto grave = graves_.find(signer); grave != graves_.end() && grave->second.until > now) {
-        if (sequence <= grave->second.sequence) return Refusal::after_removal;
-        if (grave->second.bucket.empty(config_.summaries_per_signer, now)) return Refusal::rate_limited;
+    } else if (const auto tombstone = tombstones_.find(signer);
+               tombstone != tombstones_.end() && tombstone->second.until > now) {
+        if (sequence <= tombstone->second.sequence) return Refusal::after_removal;
+        if (tombstone->second.bucket.empty(config_.summaries_per_signer, now)) return Refusal::rate_limited;
     }
     const auto found = meshes_.find(mesh);
     if (found == meshes_.end()) {
-        if (known == nullptr && new_speakers_.empty(config_.new_speakers, now)) return Refusal::rate_limited;
+        if (known == nullptr && new_originators_.empty(config_.new_originators, now)) return Refusal::rate_limited;
         if (meshes_.size() >= config_.meshes_max && !displaceable(mesh, now)) return Refusal::table_full;
         return std::nullopt;
     }
-    if (found->second.speakers.contains(signer)) return std::nullopt;
-    if (new_speakers_.empty(config_.new_speakers, now)) return Refusal::rate_limited;
-    if (found->second.speakers.size() >= config_.speakers_max && !displaceable_speaker(found->second, signer))
-        return Refusal::speakers_full;
+    if (found->second.originators.contains(signer)) return std::nullopt;
+    if (new_originators_.empty(config_.new_originators, now)) return Refusal::rate_limited;
+    if (found->second.originators.size() >= config_.originators_max && !displaceable_originator(found->second, signer))
+        return Refusal::originators_full;
     return std::nullopt;
 }
 
@@ -52,8 +53,8 @@ Authorities MeshTable::authorities_of(std::string_view mesh) const {
     Authorities named;
     const auto found = meshes_.find(mesh);
     if (found == meshes_.end()) return named;
-    for (const auto& [id, speaker] : found->second.speakers) {
-        const auto& authority = speaker.summary.authority;
+    for (const auto& [id, originator] : found->second.originators) {
+        const auto& authority = originator.summary.authority;
         if (authority && std::find(named.begin(), named.end(), *authority) == named.end()) named.push_back(*authority);
     }
     return named;
@@ -62,8 +63,9 @@ Authorities MeshTable::authorities_of(std::string_view mesh) const {
 bool MeshTable::is_vouched(const base::EndpointId& signer, std::string_view mesh) const {
     const auto found = meshes_.find(mesh);
     if (found == meshes_.end()) return false;
-    return std::any_of(found->second.speakers.begin(), found->second.speakers.end(), [&](const auto& speaker) {
-        return speaker.second.vouched && (speaker.first == signer || fabric::names(speaker.second.summary, signer));
+    return std::any_of(found->second.originators.begin(), found->second.originators.end(), [&](const auto& originator) {
+        return originator.second.vouched &&
+               (originator.first == signer || fabric::names(originator.second.summary, signer));
     });
 }
 
@@ -72,9 +74,9 @@ base::ByteView MeshTable::take_reminder(const base::EndpointId& signer, base::Ti
         return known.bucket.take(config_.summaries_per_signer, now) ? base::ByteView(known.envelope) : base::ByteView{};
     };
     if (const auto mesh = mesh_of_.find(signer); mesh != mesh_of_.end())
-        return take(meshes_.at(mesh->second).speakers.at(signer));
-    const auto grave = graves_.find(signer);
-    return grave == graves_.end() ? base::ByteView{} : take(grave->second);
+        return take(meshes_.at(mesh->second).originators.at(signer));
+    const auto tombstone = tombstones_.find(signer);
+    return tombstone == tombstones_.end() ? base::ByteView{} : take(tombstone->second);
 }
 
 Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
@@ -90,28 +92,28 @@ Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
         placed.kind = Placed::Kind::appeared;
     }
     placed.has_newcomer = std::any_of(summary.gateways.begin(), summary.gateways.end(), [&](const auto& gateway) {
-        return std::none_of(mesh.speakers.begin(), mesh.speakers.end(),
+        return std::none_of(mesh.originators.begin(), mesh.originators.end(),
                             [&](const auto& other) { return fabric::names(other.second.summary, gateway.id); });
     });
     mesh.authority = summary.authority;
-    const auto known = mesh.speakers.find(signer);
+    const auto known = mesh.originators.find(signer);
     // Each incarnation begins its sequence with the time in milliseconds, and speaks far more seldom.
-    placed.has_newcomer |= known != mesh.speakers.end() &&
+    placed.has_newcomer |= known != mesh.originators.end() &&
                            summary.sequence.value > known->second.summary.sequence.value + kSummariesMissedMax;
-    const bool changed = known == mesh.speakers.end() || differs(known->second.summary, summary);
+    const bool changed = known == mesh.originators.end() || differs(known->second.summary, summary);
     if (!fresh && changed) placed.kind = Placed::Kind::changed;
-    speaker(mesh, signer, summary, now).envelope = heard.envelope;
+    originator(mesh, signer, summary, now).envelope = heard.envelope;
     vouch(mesh);
     supersede(mesh, signer, now);
     return placed;
 }
 
-// Room for the mesh and for the speaker, and none for what the signer said of another mesh.
+// Room for the mesh and for the originator, and none for what the signer said of another mesh.
 void MeshTable::make_room(const base::EndpointId& signer, const std::string& mesh, base::TimePoint now,
                           Placed& placed) {
     if (const auto former = mesh_of_.find(signer); former != mesh_of_.end() && former->second != mesh) {
         const std::string moved_from = former->second;
-        if (remove_speaker(signer, now)) placed.gone.emplace_back(moved_from, GoneCause::moved);
+        if (remove_originator(signer, now)) placed.gone.emplace_back(moved_from, GoneCause::moved);
     }
     const auto found = meshes_.find(mesh);
     if (found == meshes_.end()) {
@@ -122,69 +124,70 @@ void MeshTable::make_room(const base::EndpointId& signer, const std::string& mes
         placed.gone.emplace_back(*victim, GoneCause::displaced);
         return;
     }
-    if (found->second.speakers.contains(signer) || found->second.speakers.size() < config_.speakers_max) return;
-    const auto victim = displaceable_speaker(found->second, signer);
+    if (found->second.originators.contains(signer) || found->second.originators.size() < config_.originators_max)
+        return;
+    const auto victim = displaceable_originator(found->second, signer);
     GRAPEVINE_ASSERT(victim, "a summary is screened before it is put");
-    ++counters_.speakers_displaced;
-    remove_speaker(*victim, now);
+    ++counters_.originators_displaced;
+    remove_originator(*victim, now);
 }
 
-Speaker& MeshTable::speaker(Mesh& mesh, const base::EndpointId& signer, const wire::Summary& summary,
-                            base::TimePoint now) {
-    const auto [at, fresh] = mesh.speakers.try_emplace(signer);
-    Speaker& speaker = at->second;
+Originator& MeshTable::originator(Mesh& mesh, const base::EndpointId& signer, const wire::Summary& summary,
+                                  base::TimePoint now) {
+    const auto [at, fresh] = mesh.originators.try_emplace(signer);
+    Originator& originator = at->second;
     if (fresh) {
-        speaker.first_heard = now;
+        originator.first_heard = now;
         mesh_of_.emplace(signer, summary.mesh);
-        new_speakers_.take(config_.new_speakers, now);
-        if (const auto grave = graves_.find(signer); grave != graves_.end()) {
-            speaker.bucket = grave->second.bucket;
-            burials_.erase({grave->second.until, signer});
-            graves_.erase(grave);
+        new_originators_.take(config_.new_originators, now);
+        if (const auto tombstone = tombstones_.find(signer); tombstone != tombstones_.end()) {
+            originator.bucket = tombstone->second.bucket;
+            tombstone_ends_.erase({tombstone->second.until, signer});
+            tombstones_.erase(tombstone);
         }
     } else {
-        stale_.erase({speaker.heard_at + staleness(), signer});
+        stale_.erase({originator.heard_at + staleness(), signer});
     }
-    speaker.summary = summary;
-    speaker.heard_at = now;
-    speaker.bucket.take(config_.summaries_per_signer, now);
+    originator.summary = summary;
+    originator.heard_at = now;
+    originator.bucket.take(config_.summaries_per_signer, now);
     stale_.emplace(now + staleness(), signer);
-    return speaker;
+    return originator;
 }
 
 // Whoever is vouched for stays so; if nobody is left, the one known longest is.
 void MeshTable::vouch(Mesh& mesh) {
     const auto is_vouched = [](const auto& entry) { return entry.second.vouched; };
-    if (std::none_of(mesh.speakers.begin(), mesh.speakers.end(), is_vouched)) {
+    if (std::none_of(mesh.originators.begin(), mesh.originators.end(), is_vouched)) {
         const auto first =
-            std::min_element(mesh.speakers.begin(), mesh.speakers.end(),
+            std::min_element(mesh.originators.begin(), mesh.originators.end(),
                              [](const auto& a, const auto& b) { return a.second.first_heard < b.second.first_heard; });
         first->second.vouched = true;
     }
     const auto is_named = [&](const base::EndpointId& id) {
-        return std::any_of(mesh.speakers.begin(), mesh.speakers.end(), [&](const auto& other) {
+        return std::any_of(mesh.originators.begin(), mesh.originators.end(), [&](const auto& other) {
             return other.second.vouched && fabric::names(other.second.summary, id);
         });
     };
     for (bool more = true; more;) {
         more = false;
-        for (auto& [id, speaker] : mesh.speakers) {
-            if (speaker.vouched || !is_named(id)) continue;
-            speaker.vouched = true;
+        for (auto& [id, originator] : mesh.originators) {
+            if (originator.vouched || !is_named(id)) continue;
+            originator.vouched = true;
             more = true;
         }
     }
 }
 
 void MeshTable::supersede(Mesh& mesh, const base::EndpointId& signer, base::TimePoint now) {
-    const wire::Summary& summary = mesh.speakers.at(signer).summary;
+    const wire::Summary& summary = mesh.originators.at(signer).summary;
     std::vector<base::EndpointId> superseded;
-    for (const auto& [id, other] : mesh.speakers)
+    for (const auto& [id, other] : mesh.originators)
         if (id != signer && fabric::names(other.summary, signer) && !fabric::names(summary, id))
             superseded.push_back(id);
     for (const auto& id : superseded) {
-        ++counters_.speakers_superseded;
-        remove_speaker(id, now);
+        ++counters_.originators_superseded;
+        remove_originator(id, now);
     }
 }
 
@@ -193,10 +196,10 @@ bool MeshTable::remove_contradicting(const Pin& pin, base::TimePoint now) {
     if (mesh == meshes_.end()) return false;
     mesh->second.authority = pin.authority;
     std::vector<base::EndpointId> signers;
-    for (const auto& [id, speaker] : mesh->second.speakers)
-        if (speaker.summary.authority != pin.authority) signers.push_back(id);
+    for (const auto& [id, originator] : mesh->second.originators)
+        if (originator.summary.authority != pin.authority) signers.push_back(id);
     for (const auto& id : signers)
-        remove_speaker(id, now);
+        remove_originator(id, now);
     return !signers.empty();
 }
 
@@ -205,11 +208,11 @@ Expired MeshTable::expire(base::TimePoint now) {
     while (!stale_.empty() && stale_.begin()->first <= now) {
         const base::EndpointId signer = stale_.begin()->second;
         std::string mesh = mesh_of_.at(signer);
-        (remove_speaker(signer, now) ? expired.gone : expired.changed).push_back(std::move(mesh));
+        (remove_originator(signer, now) ? expired.gone : expired.changed).push_back(std::move(mesh));
     }
-    while (!burials_.empty() && burials_.begin()->first <= now) {
-        graves_.erase(burials_.begin()->second);
-        burials_.erase(burials_.begin());
+    while (!tombstone_ends_.empty() && tombstone_ends_.begin()->first <= now) {
+        tombstones_.erase(tombstone_ends_.begin()->second);
+        tombstone_ends_.erase(tombstone_ends_.begin());
     }
     return expired;
 }
@@ -218,7 +221,7 @@ std::optional<base::TimePoint> MeshTable::next_deadline() const {
     const auto first = [](const auto& times) {
         return times.empty() ? std::nullopt : std::optional(times.begin()->first);
     };
-    return base::earliest(first(stale_), first(burials_));
+    return base::earliest(first(stale_), first(tombstone_ends_));
 }
 
 void MeshTable::note_used(std::string_view mesh, base::TimePoint now) {
@@ -227,8 +230,8 @@ void MeshTable::note_used(std::string_view mesh, base::TimePoint now) {
 
 bool MeshTable::names(const base::EndpointId& gateway) const {
     return std::any_of(meshes_.begin(), meshes_.end(), [&](const auto& mesh) {
-        return std::any_of(mesh.second.speakers.begin(), mesh.second.speakers.end(),
-                           [&](const auto& speaker) { return fabric::names(speaker.second.summary, gateway); });
+        return std::any_of(mesh.second.originators.begin(), mesh.second.originators.end(),
+                           [&](const auto& originator) { return fabric::names(originator.second.summary, gateway); });
     });
 }
 
@@ -250,83 +253,83 @@ std::optional<std::string> MeshTable::displaceable(std::string_view newcomer, ba
     return std::nullopt;
 }
 
-std::optional<base::EndpointId> MeshTable::displaceable_speaker(const Mesh& mesh,
-                                                                const base::EndpointId& newcomer) const {
-    const bool vouched = std::any_of(mesh.speakers.begin(), mesh.speakers.end(), [&](const auto& speaker) {
-        return speaker.second.vouched && fabric::names(speaker.second.summary, newcomer);
+std::optional<base::EndpointId> MeshTable::displaceable_originator(const Mesh& mesh,
+                                                                   const base::EndpointId& newcomer) const {
+    const bool vouched = std::any_of(mesh.originators.begin(), mesh.originators.end(), [&](const auto& originator) {
+        return originator.second.vouched && fabric::names(originator.second.summary, newcomer);
     });
     if (!vouched) return std::nullopt;
     std::optional<base::EndpointId> victim;
-    for (const auto& [id, speaker] : mesh.speakers) {
-        if (speaker.vouched) continue;
-        if (!victim || speaker.first_heard > mesh.speakers.at(*victim).first_heard) victim = id;
+    for (const auto& [id, originator] : mesh.originators) {
+        if (originator.vouched) continue;
+        if (!victim || originator.first_heard > mesh.originators.at(*victim).first_heard) victim = id;
     }
     return victim;
 }
 
-const Speaker* MeshTable::find(const base::EndpointId& signer) const {
+const Originator* MeshTable::find(const base::EndpointId& signer) const {
     const auto mesh = mesh_of_.find(signer);
-    return mesh == mesh_of_.end() ? nullptr : &meshes_.at(mesh->second).speakers.at(signer);
+    return mesh == mesh_of_.end() ? nullptr : &meshes_.at(mesh->second).originators.at(signer);
 }
 
 void MeshTable::remove_mesh(const std::string& mesh, base::TimePoint now) {
     std::vector<base::EndpointId> signers;
-    for (const auto& [id, speaker] : meshes_.at(mesh).speakers)
+    for (const auto& [id, originator] : meshes_.at(mesh).originators)
         signers.push_back(id);
     for (const auto& id : signers)
-        remove_speaker(id, now);
+        remove_originator(id, now);
 }
 
-bool MeshTable::remove_speaker(const base::EndpointId& signer, base::TimePoint now) {
+bool MeshTable::remove_originator(const base::EndpointId& signer, base::TimePoint now) {
     const auto of = mesh_of_.find(signer);
     const auto mesh = meshes_.find(of->second);
-    const auto speaker = mesh->second.speakers.find(signer);
-    bury(signer, speaker->second, now);
-    stale_.erase({speaker->second.heard_at + staleness(), signer});
-    mesh->second.speakers.erase(speaker);
+    const auto originator = mesh->second.originators.find(signer);
+    add_tombstone(signer, originator->second, now);
+    stale_.erase({originator->second.heard_at + staleness(), signer});
+    mesh->second.originators.erase(originator);
     mesh_of_.erase(of);
-    if (!mesh->second.speakers.empty()) return false;
+    if (!mesh->second.originators.empty()) return false;
     by_age_.erase({mesh->second.appeared, mesh->first});
     meshes_.erase(mesh);
     return true;
 }
 
-void MeshTable::bury(const base::EndpointId& signer, const Speaker& speaker, base::TimePoint now) {
-    if (config_.graves_max == 0) return;
-    if (graves_.size() >= config_.graves_max) {
-        ++counters_.graves_displaced;
-        graves_.erase(burials_.begin()->second);
-        burials_.erase(burials_.begin());
+void MeshTable::add_tombstone(const base::EndpointId& signer, const Originator& originator, base::TimePoint now) {
+    if (config_.tombstones_max == 0) return;
+    if (tombstones_.size() >= config_.tombstones_max) {
+        ++counters_.tombstones_displaced;
+        tombstones_.erase(tombstone_ends_.begin()->second);
+        tombstone_ends_.erase(tombstone_ends_.begin());
     }
-    graves_.insert_or_assign(
-        signer, Grave{speaker.summary.sequence, now + config_.grave_life, speaker.bucket, speaker.envelope});
-    burials_.emplace(now + config_.grave_life, signer);
+    tombstones_.insert_or_assign(signer, Tombstone{originator.summary.sequence, now + config_.tombstone_life,
+                                                   originator.bucket, originator.envelope});
+    tombstone_ends_.emplace(now + config_.tombstone_life, signer);
 }
 
 namespace {
 
 struct Group {
-    std::vector<const Speaker*> speakers;
-    [[nodiscard]] bool meets(const Speaker& speaker) const {
+    std::vector<const Originator*> originators;
+    [[nodiscard]] bool meets(const Originator& originator) const {
         const auto shared = [&](const auto& gateway) {
-            return std::any_of(speakers.begin(), speakers.end(),
-                               [&](const Speaker* other) { return fabric::names(other->summary, gateway.id); });
+            return std::any_of(originators.begin(), originators.end(),
+                               [&](const Originator* other) { return fabric::names(other->summary, gateway.id); });
         };
-        return std::any_of(speaker.summary.gateways.begin(), speaker.summary.gateways.end(), shared);
+        return std::any_of(originator.summary.gateways.begin(), originator.summary.gateways.end(), shared);
     }
 };
 
 // What is vouched for comes first, then what was heard last.
-bool comes_before(const Speaker* a, const Speaker* b) {
+bool comes_before(const Originator* a, const Originator* b) {
     if (a->vouched != b->vouched) return a->vouched;
     return a->heard_at > b->heard_at;
 }
 
 Side side_of(Group group) {
-    std::stable_sort(group.speakers.begin(), group.speakers.end(), comes_before);
+    std::stable_sort(group.originators.begin(), group.originators.end(), comes_before);
     Side side;
-    for (const Speaker* speaker : group.speakers) {
-        for (const auto& gateway : speaker->summary.gateways) {
+    for (const Originator* originator : group.originators) {
+        for (const auto& gateway : originator->summary.gateways) {
             const auto same = [&](const auto& other) { return other.id == gateway.id; };
             if (std::none_of(side.gateways.begin(), side.gateways.end(), same)) side.gateways.push_back(gateway);
         }
@@ -339,19 +342,20 @@ Side side_of(Group group) {
 std::vector<Side> MeshTable::sides(std::string_view mesh) const {
     const auto found = meshes_.find(mesh);
     if (found == meshes_.end()) return {};
-    std::vector<const Speaker*> speakers;
-    for (const auto& [id, speaker] : found->second.speakers)
-        speakers.push_back(&speaker);
-    std::stable_sort(speakers.begin(), speakers.end(), comes_before);
+    std::vector<const Originator*> originators;
+    for (const auto& [id, originator] : found->second.originators)
+        originators.push_back(&originator);
+    std::stable_sort(originators.begin(), originators.end(), comes_before);
     std::vector<Group> groups;
-    for (const Speaker* speaker : speakers) {
-        Group joined{{speaker}};
-        // What the speaker has a gateway in common with becomes one group, in the place of the first of them.
-        const auto first = std::find_if(groups.begin(), groups.end(), [&](const auto& g) { return g.meets(*speaker); });
+    for (const Originator* originator : originators) {
+        Group joined{{originator}};
+        // What the originator has a gateway in common with becomes one group, in the place of the first of them.
+        const auto first =
+            std::find_if(groups.begin(), groups.end(), [&](const auto& g) { return g.meets(*originator); });
         const auto place = first - groups.begin();
         std::erase_if(groups, [&](const Group& group) {
-            if (!group.meets(*speaker)) return false;
-            joined.speakers.insert(joined.speakers.end(), group.speakers.begin(), group.speakers.end());
+            if (!group.meets(*originator)) return false;
+            joined.originators.insert(joined.originators.end(), group.originators.begin(), group.originators.end());
             return true;
         });
         groups.insert(groups.begin() + place, std::move(joined));

@@ -1,22 +1,22 @@
 #pragma once
 
-// Stores the newest summary of each *speaker*, a gateway that has sent one, and tombstones (graves) of those that are
-// gone.
+// Stores the newest summary of each *originator*, a gateway that has sent one, and tombstones (tombstones) of those
+// that are gone.
 //
 // Rules
 //  1. A key speaks for one mesh. A newer summary for another mesh moves its entry.
 //  2. An entry goes stale when it is not refreshed, by this node's monotonic clock. Its tombstone keeps the sequence
-//     number for grave_life, so that a replayed summary does not bring the mesh back.
-//  3. The authorities of a mesh are those that its speakers name. backbone.hpp says who may name which.
-//  4. Anybody may speak for an open mesh. Its first speaker is *vouched for*, and so is every gateway that a vouched
-//     speaker names. At speakers_max, only a vouched speaker is accepted, in place of the newest unvouched one. So
-//     strangers who name each other cannot displace the first gateways.
-//  5. If speaker A names B as a gateway but B's summary no longer names A, then A has gone off duty and is removed.
+//     number for tombstone_life, so that a replayed summary does not bring the mesh back.
+//  3. The authorities of a mesh are those that its originators name. backbone.hpp says who may name which.
+//  4. Anybody may speak for an open mesh. Its first originator is *vouched for*, and so is every gateway that a vouched
+//     originator names. At originators_max, only a vouched originator is accepted, in place of the newest unvouched
+//     one. So strangers who name each other cannot displace the first gateways.
+//  5. If originator A names B as a gateway but B's summary no longer names A, then A has gone off duty and is removed.
 //  6. At meshes_max, a new mesh displaces the newest one, if that is younger than `probation` and was not looked up
 //     within used_for. Otherwise it is refused. So invented names never displace a mesh that is in use or has been
 //     known for long. The own mesh and pinned meshes are never displaced, and a pinned mesh displaces any unused one.
 //
-// The bounds are meshes_max, speakers_max and graves_max, where the oldest is dropped. Each has a counter.
+// The bounds are meshes_max, originators_max and tombstones_max, where the oldest is dropped. Each has a counter.
 
 #include <cstddef>
 #include <map>
@@ -36,7 +36,7 @@
 
 namespace grapevine::fabric {
 
-struct Speaker {
+struct Originator {
     wire::Summary summary;
     base::Bytes envelope;  // Of the summary.
     base::TimePoint first_heard;
@@ -46,8 +46,8 @@ struct Speaker {
 };
 
 struct Mesh {
-    std::map<base::EndpointId, Speaker> speakers;  // Never empty.
-    std::optional<base::EndpointId> authority;     // As the last speaker said.
+    std::map<base::EndpointId, Originator> originators;  // Never empty.
+    std::optional<base::EndpointId> authority;           // As the last originator said.
     base::TimePoint appeared;
     std::optional<base::TimePoint> used;
 };
@@ -56,16 +56,17 @@ struct Mesh {
 struct Placed {
     enum class Kind : std::uint8_t { appeared, changed, refreshed };
     Kind kind = Kind::refreshed;
-    bool has_newcomer = false;  // A gateway that no speaker of this mesh named before, or that was started again.
+    bool has_newcomer = false;  // A gateway that no originator of this mesh named before, or that was started again.
     std::vector<std::pair<std::string, GoneCause>> gone;
 };
 
 struct Expired {
     std::vector<std::string> gone;
-    std::vector<std::string> changed;  // They lost a speaker, and have others.
+    std::vector<std::string> changed;  // They lost an originator, and have others.
 };
 
-// Of one incarnation, one after the other: a speaker that counts further is in another one, and has heard nothing yet.
+// Of one incarnation, one after the other: an originator that counts further is in another one, and has heard nothing
+// yet.
 inline constexpr std::uint64_t kSummariesMissedMax = 100;
 
 class MeshTable {
@@ -77,14 +78,14 @@ public:
                                                 wire::Sequence sequence, base::TimePoint now) const;
     // Each once.
     [[nodiscard]] Authorities authorities_of(std::string_view mesh) const;
-    // Whether it is vouched for as a speaker of this mesh, or named by one that is.
+    // Whether it is vouched for as an originator of this mesh, or named by one that is.
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
     // The summary was screened and is admitted.
     Placed put(const wire::SignedSummary& heard, base::TimePoint now);
-    // The envelope of the newest summary of a speaker, also of one that was removed. It counts against
+    // The envelope of the newest summary of an originator, also of one that was removed. It counts against
     // summaries_per_signer. Empty if that is used up, or if there is none.
     [[nodiscard]] base::ByteView take_reminder(const base::EndpointId& signer, base::TimePoint now);
-    // Removes the speakers of a mesh that name another authority, or none. False: there was none.
+    // Removes the originators of a mesh that name another authority, or none. False: there was none.
     bool remove_contradicting(const Pin& pin, base::TimePoint now);
     // Removes what is stale.
     Expired expire(base::TimePoint now);
@@ -95,11 +96,11 @@ public:
     // Whether any summary names it.
     [[nodiscard]] bool names(const base::EndpointId& gateway) const;
     [[nodiscard]] const std::map<std::string, Mesh, std::less<>>& meshes() const { return meshes_; }
-    [[nodiscard]] std::size_t graves() const { return graves_.size(); }
+    [[nodiscard]] std::size_t tombstones() const { return tombstones_.size(); }
     [[nodiscard]] base::Duration staleness() const;
 
 private:
-    struct Grave {
+    struct Tombstone {
         wire::Sequence sequence;
         base::TimePoint until;
         base::TokenBucket bucket;  // Removal does not refill it.
@@ -109,28 +110,29 @@ private:
     [[nodiscard]] bool is_protected(std::string_view mesh) const;
     [[nodiscard]] bool is_in_use(const Mesh& mesh, base::TimePoint now) const;
     [[nodiscard]] std::optional<std::string> displaceable(std::string_view newcomer, base::TimePoint now) const;
-    [[nodiscard]] std::optional<base::EndpointId> displaceable_speaker(const Mesh& mesh,
-                                                                       const base::EndpointId& newcomer) const;
-    [[nodiscard]] const Speaker* find(const base::EndpointId& signer) const;
+    [[nodiscard]] std::optional<base::EndpointId> displaceable_originator(const Mesh& mesh,
+                                                                          const base::EndpointId& newcomer) const;
+    [[nodiscard]] const Originator* find(const base::EndpointId& signer) const;
 
     void make_room(const base::EndpointId& signer, const std::string& mesh, base::TimePoint now, Placed& placed);
-    Speaker& speaker(Mesh& mesh, const base::EndpointId& signer, const wire::Summary& summary, base::TimePoint now);
+    Originator& originator(Mesh& mesh, const base::EndpointId& signer, const wire::Summary& summary,
+                           base::TimePoint now);
     void vouch(Mesh& mesh);
     void supersede(Mesh& mesh, const base::EndpointId& signer, base::TimePoint now);
     void remove_mesh(const std::string& mesh, base::TimePoint now);
-    // True when the mesh went with its last speaker.
-    bool remove_speaker(const base::EndpointId& signer, base::TimePoint now);
-    void bury(const base::EndpointId& signer, const Speaker& speaker, base::TimePoint now);
+    // True when the mesh went with its last originator.
+    bool remove_originator(const base::EndpointId& signer, base::TimePoint now);
+    void add_tombstone(const base::EndpointId& signer, const Originator& originator, base::TimePoint now);
 
     const BackboneConfig& config_;
     Counters& counters_;
     std::map<std::string, Mesh, std::less<>> meshes_;
-    std::map<base::EndpointId, std::string> mesh_of_;  // Of each speaker.
-    std::map<base::EndpointId, Grave> graves_;
+    std::map<base::EndpointId, std::string> mesh_of_;  // Of each originator.
+    std::map<base::EndpointId, Tombstone> tombstones_;
     std::set<std::pair<base::TimePoint, base::EndpointId>> stale_;
-    std::set<std::pair<base::TimePoint, base::EndpointId>> burials_;
+    std::set<std::pair<base::TimePoint, base::EndpointId>> tombstone_ends_;
     std::set<std::pair<base::TimePoint, std::string>> by_age_;
-    base::TokenBucket new_speakers_;
+    base::TokenBucket new_originators_;
 };
 
 [[nodiscard]] bool names(const wire::Summary& summary, const base::EndpointId& gateway);

@@ -266,8 +266,8 @@ std::vector<node::KnownRelay> Lookup::relays_of_others() const {
         if (name == config_.mesh) continue;
         const bool is_barred =
             mesh.authority && !credentials_.authority_of_visit(name) && credentials_.peering(name) == nullptr;
-        for (const auto& [id, speaker] : mesh.speakers)
-            for (const wire::EndpointAddr& gateway : speaker.summary.gateways) {
+        for (const auto& [id, originator] : mesh.originators)
+            for (const wire::EndpointAddr& gateway : originator.summary.gateways) {
                 census.add(gateway.id, gateway.addrs, node::RelayCensus::Role::gateway);
                 if (is_barred) barred.insert(gateway.id);
             }
