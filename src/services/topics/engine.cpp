@@ -191,6 +191,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (!keeping_) return;
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
+    if (log.id.publisher == self_ && change == written) keeping_->tell_kept(log.id);
     if (log.id.publisher == self_ || change == failed) return;
     if (change == written) keeper_.retry_denied(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());

@@ -122,6 +122,20 @@ TEST_F(SoleKeeper, AKeeperThatCannotStoreItsCopiesHasNotTakenOver) {
     EXPECT_TRUE(keeper_.engine->holdings().sole.empty());
 }
 
+TEST_F(SoleKeeper, ItTakesOverItsOwnEventsWhenItsDiskHasRoomAgain) {
+    World::Node& other = start_keeper();
+    keeper_.is_disk_full = true;
+    publish(keeper_, {"one"});
+    world_.run_for(2s);
+    other.config.keep = {};
+    restart(other);
+    world_.run_for(5min);
+    EXPECT_FALSE(other.engine->holdings().sole.empty());
+    keeper_.is_disk_full = false;
+    world_.run_for(5s);
+    EXPECT_TRUE(other.engine->holdings().sole.empty());
+}
+
 TEST_F(SoleKeeper, ASmallerKeeperHasNotTakenOverItsOwnEvents) {
     publish(keeper_, Lines(8, std::string(5000, 'x')));
     keep({});

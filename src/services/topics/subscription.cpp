@@ -121,11 +121,15 @@ bool Subscription::has_all_of(const Source& source) {
            std::ranges::all_of(source.own_logs, is_stored);
 }
 
+// A former keeper asks again on each new link, so a keeper that has parked meanwhile dials it.
 void Subscription::answer_leaving() {
-    std::erase_if(leaving_, [&](LinkId link) {
-        const Source* source = sources_.find(link);
-        if (source != nullptr && !has_all_of(*source)) return false;
-        if (source != nullptr) links_.send(link, wire::HandedOver{});
+    std::erase_if(leaving_, [&](const auto& entry) {
+        Source* source = sources_.find(entry.first);
+        const bool is_linked = sources_.find(entry.second) != nullptr;
+        if (source == nullptr || (!is_linked && role_ != wire::ReaderRole::keeper)) return true;
+        if (!has_all_of(*source)) return false;
+        if (is_linked) links_.send(entry.second, wire::HandedOver{});
+        if (!is_linked || source->state == Source::State::parking) sources_.need(*source);
         return true;
     });
 }
@@ -164,7 +168,7 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
     std::visit(base::Overloaded{
                    [&](wire::LogListed& listed) { on_listed(source, listed); },
                    [&](wire::ListEnd& end) { on_list_end(source, end); },
-                   [&](wire::Leaving&) { leaving_.insert(source.link); },
+                   [&](wire::Leaving&) { leaving_[source.info.id] = source.link; },
                    [&](wire::Parked& parked) { sources_.on_parked(source, parked); },
                    [&](wire::LogsRefused& refused) {
                        if (source.info.only_keeps && role_ != wire::ReaderRole::keeper)

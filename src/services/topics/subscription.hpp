@@ -266,8 +266,8 @@ private:
     std::map<std::uint64_t, wire::LogId> reads_;
     std::uint64_t last_read_ = 0;
     std::set<LinkId> ready_;
-    std::set<LinkId> leaving_;             // Their sources wait to hear that all was read.
-    std::set<base::EndpointId> relisted_;  // For Sink::on_listing().
+    std::map<base::EndpointId, LinkId> leaving_;  // Sources that wait to hear that all was read.
+    std::set<base::EndpointId> relisted_;         // For Sink::on_listing().
     std::set<wire::LogId> dirty_;
     std::set<wire::LogId> behind_;  // Of the tracks that are not dirty: those that have not caught up.
     bool was_full_ = false;
