@@ -161,6 +161,24 @@ bool Workload::has_other_keeper(std::size_t node) const {
     return false;
 }
 
+// A keeper does not fetch its own events, or those that it has purged.
+bool Workload::can_hand_over(std::size_t node) {
+    for (std::size_t keeper = 0; keeper < size(); ++keeper) {
+        if (!is_member(keeper) || !members_[keeper].is_keeper || members_[keeper].lies ||
+            members_[keeper].mesh != members_[node].mesh)
+            continue;
+        const std::set<EventId> held = owner_.disk(keeper).events();
+        const auto& logs = owner_.services(keeper).topics.engine().store().logs();
+        const auto is_never_fetched = [&](const EventId& event) {
+            const auto log = logs.find({event.first, "test"});
+            return !held.contains(event) &&
+                   (event.first == world_.id(keeper) || (log != logs.end() && event.second < log->second.floor));
+        };
+        if (std::ranges::none_of(owner_.disk(node).events(), is_never_fetched)) return true;
+    }
+    return false;
+}
+
 // A keeper that is granted is believed when it confirms, so this holds only while none lies or loses data.
 void Workload::check_handed_over(std::size_t node) {
     const topics::Engine& engine = owner_.services(node).topics.engine();

@@ -72,7 +72,7 @@ void Workload::check_rest() {
 }
 
 // Once the faults have ended.
-bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) const {
+bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
     using enum telemetry::HealthCode;
     switch (issue.code) {
         case seed_silent: return !is_member(*world_.find(*base::EndpointId::parse(issue.subject)));
@@ -87,6 +87,7 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) co
                 const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
                 if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
             }
+            if (issue.subject.starts_with("copies left ") && !can_hand_over(node)) return true;
             return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
         default: return false;
     }

@@ -209,7 +209,8 @@ private:
     // workload_health.cpp
     void watch_health();
     [[nodiscard]] std::string health_of(std::size_t node) const;
-    [[nodiscard]] bool is_true(std::size_t node, const telemetry::HealthIssue& issue) const;
+    [[nodiscard]] bool is_true(std::size_t node, const telemetry::HealthIssue& issue);
+    [[nodiscard]] bool can_hand_over(std::size_t node);
     void check_rest();
     void check_health();
 
